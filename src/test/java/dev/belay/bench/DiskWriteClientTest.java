@@ -29,7 +29,8 @@ class DiskWriteClientTest {
     void acceptsFileWithOrWithoutUnacknowledgedLine() {
         acknowledge(1);
         ledger.nextLine();
-        assertThat(ledger.compareWithFile(1, sha256("line 1\n"))).isEqualTo(new LineCounts(1, 0, 0));
+        assertThat(ledger.compareWithFile(1, sha256("line 1\n")))
+                .isEqualTo(new LineCounts(1, 0, 0));
         assertThat(ledger.compareWithFile(2, sha256("line 1\nline 2\n")))
                 .isEqualTo(new LineCounts(1, 0, 0));
         assertThat(ledger.compareWithFile(2, sha256("line 1\nline 1\n")).lost()).isEqualTo(1);
@@ -38,7 +39,8 @@ class DiskWriteClientTest {
     @Test
     void countsMissingLinesAsLost() {
         acknowledge(1, 2, 3);
-        assertThat(ledger.compareWithFile(1, sha256("line 1\n"))).isEqualTo(new LineCounts(3, 2, 0));
+        assertThat(ledger.compareWithFile(1, sha256("line 1\n")))
+                .isEqualTo(new LineCounts(3, 2, 0));
     }
 
     @Test

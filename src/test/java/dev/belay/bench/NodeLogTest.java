@@ -32,7 +32,9 @@ class NodeLogTest {
 
     @Test
     void returnsEmptyWithoutLaterTakeover() {
-        assertThat(NodeLog.findServingStartTime(LOG.lines(), "web", localTime("2026-05-04T09:00:05")))
+        assertThat(
+                        NodeLog.findServingStartTime(
+                                LOG.lines(), "web", localTime("2026-05-04T09:00:05")))
                 .isEmpty();
         assertThat(NodeLog.findServingStartTime(Stream.of(), "web", Instant.EPOCH)).isEmpty();
     }

@@ -58,8 +58,7 @@ class ScaleTest {
             // Retry, because entities are briefly absent while they are rebalanced to the restarted
             // node.
             await().atMost(TIMEOUT)
-                    .untilAsserted(
-                            () -> assertThat(cluster.vmsWithEntity()).isEqualTo(runningVms));
+                    .untilAsserted(() -> assertThat(cluster.vmsWithEntity()).isEqualTo(runningVms));
         }
     }
 

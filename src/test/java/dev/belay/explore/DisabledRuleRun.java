@@ -41,7 +41,8 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
                                 config.vms().size(),
                                 config.level(),
                                 Set.of())
-                        .withFenceAgentsAndSharedDisks(config.hasFenceAgents(), config.hasSharedDisks())
+                        .withFenceAgentsAndSharedDisks(
+                                config.hasFenceAgents(), config.hasSharedDisks())
                         .withMirrors(config.mirrored())
                         .withOperatorChanges(config.allowsOperatorChanges());
         assertThat(new RandomWalk(withAllRules, seed).run(walkSteps)).isEmpty();

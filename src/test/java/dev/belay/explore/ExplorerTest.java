@@ -48,7 +48,10 @@ class ExplorerTest {
                     var config =
                             WorldConfig.of(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of());
                     var walk =
-                            new RandomWalk(config.withFenceAgentsAndSharedDisks(seed % 5 > 0, seed % 7 == 0), seed);
+                            new RandomWalk(
+                                    config.withFenceAgentsAndSharedDisks(
+                                            seed % 5 > 0, seed % 7 == 0),
+                                    seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                     observed.addAll(walk.transitions());
                 });
@@ -75,7 +78,8 @@ class ExplorerTest {
                             };
                     var walk =
                             new RandomWalk(
-                                    config.withOperatorChanges(true).withMaintenance(seed % 2 == 0), seed);
+                                    config.withOperatorChanges(true).withMaintenance(seed % 2 == 0),
+                                    seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                 });
     }

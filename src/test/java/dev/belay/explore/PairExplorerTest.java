@@ -67,7 +67,10 @@ class PairExplorerTest {
                                     1 + (int) (seed % 2),
                                     ProtectionLevel.SYSTEM,
                                     Set.of());
-                    var walk = new RandomWalk(config.withFenceAgentsAndSharedDisks(seed % 5 > 0, false), seed);
+                    var walk =
+                            new RandomWalk(
+                                    config.withFenceAgentsAndSharedDisks(seed % 5 > 0, false),
+                                    seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                     observedTransitions.addAll(walk.transitions());
                 });

@@ -13,13 +13,14 @@ import org.junit.jupiter.api.Test;
  * history that does not.
  *
  * <p>A history line has the form {@code MILLIS SOURCE EVENT name=value ...}. The events are:
+ *
  * <ul>
- * <li>{@code ask}, {@code got}, {@code lost}: a client sent a request, received a reply, or lost
- * its connection.
- * <li>{@code begin}, {@code off}: a fault was injected or repaired.
- * <li>{@code claim}: the API reported a VM's status.
- * <li>{@code file}, {@code whole}: a dump of a guest's disk started or ended.
- * <li>{@code had}: the number of lines on the disk before the run.
+ *   <li>{@code ask}, {@code got}, {@code lost}: a client sent a request, received a reply, or lost
+ *       its connection.
+ *   <li>{@code begin}, {@code off}: a fault was injected or repaired.
+ *   <li>{@code claim}: the API reported a VM's status.
+ *   <li>{@code file}, {@code whole}: a dump of a guest's disk started or ended.
+ *   <li>{@code had}: the number of lines on the disk before the run.
  * </ul>
  *
  * <p>In the guest, port 7 echoes, port 8 appends a line to the disk, and port 9 returns the boot

@@ -59,7 +59,8 @@ final class AlternateAddress implements AutoCloseable {
     }
 
     private void runIpAddressCommand(String verb) throws IOException, InterruptedException {
-        for (var deviceAndAddress : Map.of("cl0", clusterAddress(), "br0", clientAddress()).entrySet()) {
+        for (var deviceAndAddress :
+                Map.of("cl0", clusterAddress(), "br0", clientAddress()).entrySet()) {
             var process =
                     new ProcessBuilder(
                                     "ip",

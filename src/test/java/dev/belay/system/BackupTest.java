@@ -31,8 +31,7 @@ class BackupTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void backsUpAcknowledgedWritesAndPrunesOldBackups(@TempDir Path directory)
-            throws Exception {
+    void backsUpAcknowledgedWritesAndPrunesOldBackups(@TempDir Path directory) throws Exception {
         try (var lockstepVm = LockstepVmDriver.create(LAB.lab());
                 var writer = new ContinuousClient(lockstepVm.address(), 8)) {
             var secondaryServer = lockstepVm.secondary();

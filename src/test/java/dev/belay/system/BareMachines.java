@@ -20,6 +20,7 @@ final class BareMachines implements AutoCloseable {
 
     private final Path directory;
     private final Map<String, String> environment;
+
     /** The machines run until this process's standard input is closed. */
     private final Process hostProcess;
 

@@ -95,7 +95,8 @@ class BriefOutageTest {
     }
 
     private static void assertVmsSurviveSwitchOutage() {
-        var before = List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
+        var before =
+                List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
         var switchOutage =
                 CompletableFuture.allOf(
                         cluster.lab().nodes().stream()

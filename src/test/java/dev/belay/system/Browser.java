@@ -84,7 +84,9 @@ final class Browser implements AutoCloseable {
             sessionUrl =
                     newSessionUrl
                             + "/"
-                            + post(newSessionUrl, capabilities(directory)).path("sessionId").asText();
+                            + post(newSessionUrl, capabilities(directory))
+                                    .path("sessionId")
+                                    .asText();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;

@@ -80,8 +80,7 @@ record ClusterDriver(Lab lab) {
                                         .orElseThrow()
                                         .path("fates")
                                         .valueStream()
-                                        .filter(forecast ->
-                                                forecast.path("vm").asText().equals(vm))
+                                        .filter(forecast -> forecast.path("vm").asText().equals(vm))
                                         .findFirst()
                                         .orElseThrow(),
                         forecast -> forecast.path("outcome").asText().equals(outcome));

@@ -94,8 +94,8 @@ class ComponentFailureTest {
     @Test
     void survivesMirrorRunningOutOfSpace() {
         var server = cluster.serverOf(VM);
-        vm.assertUninterrupted(
-                () -> cluster.lab().injectFault(cluster.otherServer(server), ComponentFault.DISK_FULL));
+        vm.assertUninterrupted(() ->
+                cluster.lab().injectFault(cluster.otherServer(server), ComponentFault.DISK_FULL));
         assertThat(cluster.serverOf(VM)).isEqualTo(server);
     }
 
@@ -126,7 +126,8 @@ class ComponentFailureTest {
                                 cluster.serverOf(VM).equals(cluster.otherServer(firstFailedServer))
                                         && cluster.vm(VM).path("secondary").isNull());
                 cluster.lab()
-                        .injectFault(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
+                        .injectFault(
+                                cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
                 await("QEMU has exited")
                         .atMost(ClusterDriver.TIMEOUT)
                         .until(() -> cluster.lab().qemus(VM).isEmpty());

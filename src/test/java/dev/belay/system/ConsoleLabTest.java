@@ -256,7 +256,13 @@ class ConsoleLabTest {
         browser.awaitText("h1", "serial is protected");
         var output = directory.resolve("terminal.log");
         var terminal =
-                Script.processBuilder("../../belay", "vm", "terminal", "serial", "--lab", LAB.lab().name())
+                Script.processBuilder(
+                                "../../belay",
+                                "vm",
+                                "terminal",
+                                "serial",
+                                "--lab",
+                                LAB.lab().name())
                         .redirectOutput(output.toFile())
                         .start();
         try (var keys = terminal.outputWriter()) {

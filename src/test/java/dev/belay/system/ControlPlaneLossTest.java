@@ -190,7 +190,11 @@ class ControlPlaneLossTest {
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
-                        RawApi.call(cluster.lab(), "POST", "/api/v1/vms?start=false", minimalVmSpec("probe"))
+                        RawApi.call(
+                                                cluster.lab(),
+                                                "POST",
+                                                "/api/v1/vms?start=false",
+                                                minimalVmSpec("probe"))
                                         .status()
                                 == 201);
         RawApi.call(cluster.lab(), "DELETE", "/api/v1/vms/probe", "");

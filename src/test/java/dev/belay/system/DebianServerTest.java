@@ -48,7 +48,9 @@ class DebianServerTest {
             long linesBeforeBackup = writer.replyCount();
             var backup = Path.of(vm.backUp(directory).path("folder").asText());
             long linesAfterBackup = writer.replyCount();
-            assertThat(linesAfterBackup).as("guest wrote during the backup").isGreaterThan(linesBeforeBackup);
+            assertThat(linesAfterBackup)
+                    .as("guest wrote during the backup")
+                    .isGreaterThan(linesBeforeBackup);
 
             LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
             LAB.lab().cutPower(cluster.serverOf(vm.name()));

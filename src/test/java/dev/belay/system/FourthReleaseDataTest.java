@@ -34,7 +34,8 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     @TempDir static Path directory;
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("gold", FourthReleaseDataTest::restoreRecordedCluster);
+    static final LabExtension LAB =
+            new LabExtension("gold", FourthReleaseDataTest::restoreRecordedCluster);
 
     FourthReleaseDataTest() {
         super(LAB, RECORDING);
@@ -66,7 +67,8 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void listsSameBackupsSnapshotsAndDisks() {
-        assertEventually(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
+        assertEventually(
+                () -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
         assertEventually(() ->
                 assertContainsJson(
                         get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
@@ -74,7 +76,8 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
         // bravo's disk when the recording was made. In this test, only bravo can read that backup.
         var expectedBackups = RECORDING.json("backups-twin.json");
         ((ObjectNode) expectedBackups.path(0)).putArray("servers").add("bravo");
-        assertEventually(() -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));
+        assertEventually(
+                () -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));
         for (var vm : List.of("web", "twin", "vault")) {
             assertEventually(() ->
                     assertThat(describeDiskFiles(vm, get("/api/v1/disks")))

@@ -43,7 +43,10 @@ class GettingStartedTest {
         assertThat(machines.run("bravo", firstMatch("belay join .*", initOutput).group()))
                 .contains("bravo is up");
         var addOutput = machines.run("alpha", "belay server add");
-        assertThat(machines.run("witness", firstMatch("belay join .*", addOutput).group() + " --witness"))
+        assertThat(
+                        machines.run(
+                                "witness",
+                                firstMatch("belay join .*", addOutput).group() + " --witness"))
                 .contains("witness is up");
     }
 
@@ -119,7 +122,8 @@ class GettingStartedTest {
         browser.awaitText("main", "logged in as ada");
     }
 
-    private static String submitAndReadResult(Browser browser, String button, String... namesAndValues) {
+    private static String submitAndReadResult(
+            Browser browser, String button, String... namesAndValues) {
         browser.openAndSubmitDialog(button, namesAndValues);
         browser.awaitText("dialog", "Close");
         var text = browser.text("dialog .copy");

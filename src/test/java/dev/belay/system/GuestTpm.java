@@ -81,6 +81,7 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
 
     /**
      * Sends a command, asserts that it succeeds, and returns the response without its header.
+     *
      * @param tag 8002 if the command has an authorization session, otherwise 8001
      */
     private String send(String tag, String command) throws IOException {

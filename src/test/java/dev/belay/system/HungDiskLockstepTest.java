@@ -27,11 +27,16 @@ class HungDiskLockstepTest {
      * The data directory of the server whose disk hangs. Scripts receive its path as {@code $0}.
      */
     private static LabNodeDirectory dataDirectory;
+
     private static LockstepVmDriver lockstepVm;
 
     @BeforeAll
     static void createVm() throws Exception {
-        dataDirectory = new LabNodeDirectory(LAB.lab(), SERVER_WITH_HUNG_DISK, LAB.lab().dataDirectory(SERVER_WITH_HUNG_DISK));
+        dataDirectory =
+                new LabNodeDirectory(
+                        LAB.lab(),
+                        SERVER_WITH_HUNG_DISK,
+                        LAB.lab().dataDirectory(SERVER_WITH_HUNG_DISK));
         dataDirectory.runWithNodeStopped(
                 """
                 truncate -s 512M $0.img && mkfs.ext4 -q $0.img

@@ -65,7 +65,8 @@ final class JsonNames {
         var rawClass = type.getRawClass();
         assertThat(type.isJavaLangObject()).as("%s has no static type", path).isFalse();
         var label = kryoIds.getOrDefault(rawClass, path);
-        if (rawClass.getName().startsWith("dev.belay.") && labels.putIfAbsent(rawClass, label) == null) {
+        if (rawClass.getName().startsWith("dev.belay.")
+                && labels.putIfAbsent(rawClass, label) == null) {
             lines.add("json %s %s %s".formatted(mapperName, label, describeLayout(label, type)));
         }
     }
@@ -86,7 +87,8 @@ final class JsonNames {
             return "sealed";
         }
         assertThat(rawClass.isRecord()).as("%s is a record", rawClass).isTrue();
-        var jsonValueAccessor = mapper.getSerializationConfig().introspect(type).findJsonValueAccessor();
+        var jsonValueAccessor =
+                mapper.getSerializationConfig().introspect(type).findJsonValueAccessor();
         if (jsonValueAccessor != null) {
             return "as " + jsonValueAccessor.getRawType().getSimpleName();
         }
@@ -94,9 +96,13 @@ final class JsonNames {
         var readProperties =
                 mapper.getDeserializationConfig().introspect(type).findProperties().stream()
                         .filter(BeanPropertyDefinition::hasConstructorParameter)
-                        .map(property -> property.getName() + "@" + property.getConstructorParameter().getIndex())
+                        .map(property ->
+                                property.getName()
+                                        + "@"
+                                        + property.getConstructorParameter().getIndex())
                         .toList();
-        return writtenProperties + (readProperties.equals(writtenProperties) ? "" : " reads " + readProperties);
+        return writtenProperties
+                + (readProperties.equals(writtenProperties) ? "" : " reads " + readProperties);
     }
 
     /**

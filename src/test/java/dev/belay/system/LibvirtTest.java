@@ -66,7 +66,9 @@ class LibvirtTest {
         vm.start();
         assertThat(cluster.vm("web").path("level").asText()).isEqualTo("COMPONENT");
         assertThat(vm.guest().diskLineCount()).isEqualTo(1);
-        assertThat(vm.guest().runShell(hardwareCommand)).contains("efi").isEqualTo(originalHardware);
+        assertThat(vm.guest().runShell(hardwareCommand))
+                .contains("efi")
+                .isEqualTo(originalHardware);
         tpm.assertSecretsReadable();
         tpm.sealNewSecret();
         vm.migrate();
@@ -171,7 +173,8 @@ class LibvirtTest {
             assertThat(
                             bravo.tryRun(
                                             bravo.belayCommand(
-                                                    "doctor --config " + LAB.lab().configFile("bravo")))
+                                                    "doctor --config "
+                                                            + LAB.lab().configFile("bravo")))
                                     .output())
                     .contains("cannot start app");
         } finally {
@@ -262,7 +265,8 @@ class LibvirtTest {
         var stateCommand =
                 "virsh dumpxml odd; ls /var/lib/libvirt/belay/$(virsh domuuid odd)* 2>/dev/null || true";
         var originalState = alpha.run(stateCommand);
-        assertThat(vm.runBelayVmCommand("alpha", "adopt --mirror --check")).contains("can be adopted");
+        assertThat(vm.runBelayVmCommand("alpha", "adopt --mirror --check"))
+                .contains("can be adopted");
         assertThat(vm.runFailingBelayVmCommand("alpha", "adopt")).contains("--mirror");
         assertThat(vm.runFailingBelayVmCommand("bravo", "adopt")).contains("no VM named 'odd'");
         alpha.run("virsh snapshot-create-as odd one");

@@ -49,7 +49,8 @@ class LintTest {
     @Test
     void typeCheckedFileMayImportExemptFiles() throws IOException {
         var consoleDirectory = Files.createDirectories(checkout.resolve(CONSOLE_DIRECTORY));
-        Files.writeString(consoleDirectory.resolve("words.js"), "export var twice = (n) => 2 * n;\n");
+        Files.writeString(
+                consoleDirectory.resolve("words.js"), "export var twice = (n) => 2 * n;\n");
         Files.writeString(
                 consoleDirectory.resolve("new.js"),
                 """

@@ -80,7 +80,9 @@ class LockstepQuorumLossTest {
     void pairKeepsRunningWhenNoSideHasQuorum() {
         var initialPids = serverNodePids();
         assertSurvivesPartition(
-                () -> WITNESSES.forEach(witness -> LAB.lab().cutNetwork(witness, Lab.Direction.BOTH)),
+                () ->
+                        WITNESSES.forEach(
+                                witness -> LAB.lab().cutNetwork(witness, Lab.Direction.BOTH)),
                 SHORT_PARTITION);
         assertThat(serverNodePids()).isEqualTo(initialPids);
 
@@ -105,8 +107,8 @@ class LockstepQuorumLossTest {
 
     private static void awaitNodeRestarts(List<Object> initialPids) {
         await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(
-                        () -> assertThat(serverNodePids()).doesNotContainAnyElementsOf(initialPids));
+                .untilAsserted(() ->
+                        assertThat(serverNodePids()).doesNotContainAnyElementsOf(initialPids));
     }
 
     /**
@@ -154,7 +156,10 @@ class LockstepQuorumLossTest {
     /** Returns the server's state as seen from the side that has the quorum. */
     private static JsonNode viewFromWitness(String server) {
         return RawApi.call(
-                        LAB.lab().apiUri(WITNESSES.getFirst()), "GET", "/api/v1/servers/" + server, "")
+                        LAB.lab().apiUri(WITNESSES.getFirst()),
+                        "GET",
+                        "/api/v1/servers/" + server,
+                        "")
                 .body();
     }
 
@@ -164,7 +169,8 @@ class LockstepQuorumLossTest {
      */
     private static void cutServersFromWitnesses() {
         WITNESSES.forEach(witness ->
-                SERVERS.forEach(server -> LAB.lab().cutNetwork(server, witness, Lab.Direction.BOTH)));
+                SERVERS.forEach(
+                        server -> LAB.lab().cutNetwork(server, witness, Lab.Direction.BOTH)));
     }
 
     private static void awaitRecoveryWithoutReboot() {

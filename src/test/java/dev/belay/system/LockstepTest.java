@@ -106,7 +106,8 @@ class LockstepTest {
                             LongStream.rangeClosed(lineCount + 1, lineCount + lineNumbers.size())
                                     .mapToObj(Long::toString)
                                     .toList());
-            assertThat(lockstepVm.guest().diskLineCount()).isEqualTo(lineCount + lineNumbers.size());
+            assertThat(lockstepVm.guest().diskLineCount())
+                    .isEqualTo(lineCount + lineNumbers.size());
         }
     }
 
@@ -254,7 +255,8 @@ class LockstepTest {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> {
                         cluster.lab()
-                                .cutNetwork(primary, cluster.otherServer(primary), Lab.Direction.BOTH);
+                                .cutNetwork(
+                                        primary, cluster.otherServer(primary), Lab.Direction.BOTH);
                         await().atMost(ClusterDriver.TIMEOUT)
                                 .ignoreExceptions()
                                 .until(() ->
@@ -271,8 +273,9 @@ class LockstepTest {
             // lasts.
             await().during(LINK_OUTAGE)
                     .atMost(ClusterDriver.TIMEOUT)
-                    .untilAsserted(
-                            () -> assertThat(pidsAndIncarnations()).isEqualTo(initialPidsAndIncarnations));
+                    .untilAsserted(() ->
+                            assertThat(pidsAndIncarnations())
+                                    .isEqualTo(initialPidsAndIncarnations));
             assertThat(splitBrainMonitor.sampleCount()).isPositive();
             splitBrainMonitor.assertNoViolation();
         }
@@ -337,7 +340,8 @@ class LockstepTest {
                                 .hasMessageContaining("servers that forwarded the packets of");
                     });
         }
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> LAB.lab().unblockedTaps(secondary).isEmpty());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> LAB.lab().unblockedTaps(secondary).isEmpty());
     }
 
     private static String packetFilterRules(String server) {

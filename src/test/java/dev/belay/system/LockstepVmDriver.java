@@ -134,7 +134,8 @@ final class LockstepVmDriver implements AutoCloseable {
                     assertThat(vm.path("primary").asText())
                             .matches(primary ->
                                     expectedServer.isEmpty() || primary.equals(expectedServer));
-                    assertThat(client.stats().replyCount()).isGreaterThan(initialStats.replyCount() + 20);
+                    assertThat(client.stats().replyCount())
+                            .isGreaterThan(initialStats.replyCount() + 20);
                 });
         assertNoClientErrors();
     }

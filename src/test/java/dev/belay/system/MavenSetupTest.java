@@ -31,7 +31,8 @@ class MavenSetupTest {
 
     @Test
     void fallsBackToInstalledMavenWhenDownloadFails() throws IOException {
-        assertThat(buildWithFakeDownload("echo no route; exit 1")).contains("could not download", "built");
+        assertThat(buildWithFakeDownload("echo no route; exit 1"))
+                .contains("could not download", "built");
         assertThat(cache.resolve("maven.log")).hasContent("no route");
     }
 

@@ -68,7 +68,9 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
         }
         // The last line may have been written but not acknowledged.
         assertThat(guest.diskLineCount())
-                .isBetween(initialLineCount + acknowledgedCount, initialLineCount + acknowledgedCount + 1);
+                .isBetween(
+                        initialLineCount + acknowledgedCount,
+                        initialLineCount + acknowledgedCount + 1);
     }
 
     /** Asserts that the disruption neither breaks a client's connection nor reboots the guest. */

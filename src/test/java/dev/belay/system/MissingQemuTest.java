@@ -65,7 +65,8 @@ class MissingQemuTest {
         var rejectIncomingPrelude =
                 "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncomingPrelude))) {
+            try (var _ =
+                    overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncomingPrelude))) {
                 var vm =
                         TestVm.of("single")
                                 .withLevel("SYSTEM")

@@ -122,8 +122,7 @@ class NodeIdentityTest {
                             startDuplicateExpectingFailure(
                                     server,
                                     "witness",
-                                    alternateAddress.applyTo(
-                                            configWithTempDirectories(server))))
+                                    alternateAddress.applyTo(configWithTempDirectories(server))))
                     .as("as a voter")
                     .contains("voter " + server + " is missing", "unique name");
             var readmitPath = "/api/v1/servers/" + server + "/readmit";

@@ -43,7 +43,9 @@ class OldestLibvirtTest {
         assertThat(
                         alpha.tryRun(
                                         alpha.belayCommand(
-                                                "vm restore --replace " + backupDirectory + "/web-*"))
+                                                "vm restore --replace "
+                                                        + backupDirectory
+                                                        + "/web-*"))
                                 .output())
                 .contains("would remove it from libvirt");
         vm.interfereViaLibvirt();

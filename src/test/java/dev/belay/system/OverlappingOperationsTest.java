@@ -23,7 +23,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("backup")
 class OverlappingOperationsTest {
-    private static final Path COPYING_BLOCKED_MARKER = Path.of("target/overlap/blocked").toAbsolutePath();
+    private static final Path COPYING_BLOCKED_MARKER =
+            Path.of("target/overlap/blocked").toAbsolutePath();
 
     @RegisterExtension
     static final LabExtension LAB =

@@ -185,7 +185,8 @@ class PackageTest {
         runInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
 
         var sbom =
-                new ObjectMapper().readTree(CLEAN_ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
+                new ObjectMapper()
+                        .readTree(CLEAN_ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
         assertThat(sbom.findValuesAsText("name"))
                 .contains(
                         "qemu-system-x86",
@@ -208,7 +209,10 @@ class PackageTest {
     /** Installs the package in the clean root file system, and runs the script there. */
     private static String runInCleanRoot(String script) throws IOException {
         return Script.run(
-                CLEAN_ROOT_SCRIPT, "run", CLEAN_ROOT.toString(), "dpkg --install /root/belay_*.deb\n" + script);
+                CLEAN_ROOT_SCRIPT,
+                "run",
+                CLEAN_ROOT.toString(),
+                "dpkg --install /root/belay_*.deb\n" + script);
     }
 
     @Test

@@ -86,7 +86,9 @@ class QueuedStartsTest {
                         .toList();
         // The server can order only the start commands that it has received. The first two VMs may
         // start before the commands for higher priorities arrive.
-        assertThat(prioritiesInStartOrder.indexOf(VM_COUNT)).as("%s", prioritiesInStartOrder).isLessThanOrEqualTo(2);
+        assertThat(prioritiesInStartOrder.indexOf(VM_COUNT))
+                .as("%s", prioritiesInStartOrder)
+                .isLessThanOrEqualTo(2);
         assertThat(prioritiesInStartOrder.subList(2, VM_COUNT))
                 .as("%s", prioritiesInStartOrder)
                 .isSortedAccordingTo(Comparator.reverseOrder());

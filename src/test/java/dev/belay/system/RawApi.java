@@ -49,11 +49,13 @@ final class RawApi {
 
     /** Returns the time on the node's own clock, with a resolution of one second. */
     static Instant nodeTime(URI apiUri) {
-        var date = send(apiUri, "GET", "/health/live", "").headers().firstValue("Date").orElseThrow();
+        var date =
+                send(apiUri, "GET", "/health/live", "").headers().firstValue("Date").orElseThrow();
         return DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from);
     }
 
-    private static HttpResponse<String> send(URI apiUri, String method, String path, String jsonBody) {
+    private static HttpResponse<String> send(
+            URI apiUri, String method, String path, String jsonBody) {
         // Each request uses a new client, because a pooled connection breaks silently when the node
         // loses power.
         try (var client = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(5)).build()) {

@@ -41,7 +41,8 @@ class RealBootTest {
         Directories.delete(payload.resolve("stage"));
         Files.copy(Path.of("resources/real-boot.sh"), payload.resolve("run"));
 
-        assertThat(bootAndCutPowerAfterLine("boot 2 passed")).contains("boot 1 passed", "boot 2 passed");
+        assertThat(bootAndCutPowerAfterLine("boot 2 passed"))
+                .contains("boot 1 passed", "boot 2 passed");
         assertThat(bootAndCutPowerAfterLine("boot 3 passed")).contains("boot 3 passed");
     }
 

@@ -47,7 +47,8 @@ class RealClockTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> {
-                    CommandClient.forRootCommand(guest, "date --set='1 minute ago'").sendAndCheckReply(1);
+                    CommandClient.forRootCommand(guest, "date --set='1 minute ago'")
+                            .sendAndCheckReply(1);
                     return clockError(guest).compareTo(TOLERANCE) > 0;
                 });
         LAB.lab().post(VM_PATH + "/move?to=" + target);
@@ -73,7 +74,8 @@ class RealClockTest {
                     assertThat(clockError(guest)).isGreaterThan(TOLERANCE);
                 });
 
-        CommandClient.forRootCommand(guest, "systemctl start qemu-guest-agent").sendAndCheckReply(1);
+        CommandClient.forRootCommand(guest, "systemctl start qemu-guest-agent")
+                .sendAndCheckReply(1);
         awaitAccurateClock(guest);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()

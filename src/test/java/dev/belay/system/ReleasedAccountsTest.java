@@ -17,7 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class ReleasedAccountsTest {
-    private static final Path RECORDED_CLUSTER_DIR = Path.of("releases/0.2.0/accounts").toAbsolutePath();
+    private static final Path RECORDED_CLUSTER_DIR =
+            Path.of("releases/0.2.0/accounts").toAbsolutePath();
     private static final Instant SIMULATED_RESTART_TIME = Instant.parse("2026-12-26T18:11:00Z");
 
     @TempDir Path directory;
@@ -26,7 +27,8 @@ class ReleasedAccountsTest {
     void passwordsAndTokenWorkAfterUpgrade() throws IOException {
         Script.run("tar", "xJf", RECORDED_CLUSTER_DIR + "/data.tar.xz", "-C", directory.toString());
         try (var machines =
-                new BareMachines(directory, RecordedTime.environment(SIMULATED_RESTART_TIME, directory))) {
+                new BareMachines(
+                        directory, RecordedTime.environment(SIMULATED_RESTART_TIME, directory))) {
             for (var machine : BareMachines.NAMES) {
                 machines.run(machine, "systemctl enable --now belay-node");
             }

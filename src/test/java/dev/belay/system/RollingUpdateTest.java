@@ -26,8 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("update")
 class RollingUpdateTest {
     private static final Path OLD_BUILD_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
+
     /** Starts the new build if the node's update marker exists, and the old build otherwise. */
     private static final Path LAUNCHER = Path.of("resources/either.sh").toAbsolutePath();
+
     private static final Path NEW_BUILD_LIB =
             Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
@@ -58,8 +60,10 @@ class RollingUpdateTest {
 
     /** The VM starts with one line of data on its disk, and that line must survive every step. */
     @Test
-    void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backupDirectory) throws IOException {
-        cluster.finishUpdate(); // Advances to the newest cluster version that the old build supports.
+    void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backupDirectory)
+            throws IOException {
+        cluster.finishUpdate(); // Advances to the newest cluster version that the old build
+        // supports.
         var guest = cluster.createVmWithDiskData("web");
         var firstServer = cluster.serverOf("web");
         var secondServer = cluster.otherServer(firstServer);
@@ -129,7 +133,8 @@ class RollingUpdateTest {
      * an unrelated backup.
      */
     private void backUpThroughBothBuilds(Path backupDirectory) throws IOException {
-        var unrelatedBackup = Files.createDirectory(backupDirectory.resolve("late-20200101-000000"));
+        var unrelatedBackup =
+                Files.createDirectory(backupDirectory.resolve("late-20200101-000000"));
         Files.writeString(unrelatedBackup.resolve("vm.json"), "{}");
 
         for (var server : LAB.lab().servers()) {

@@ -26,7 +26,8 @@ final class Script {
      * Installs {@code script} as a fake {@code program}. The caller must put {@code directory}
      * first on the PATH.
      */
-    static void installFakeProgram(Path directory, String program, String script) throws IOException {
+    static void installFakeProgram(Path directory, String program, String script)
+            throws IOException {
         // A separate process writes the file. Otherwise, a process that this JVM starts
         // concurrently could inherit the open file and cause "Text file busy".
         var writer =

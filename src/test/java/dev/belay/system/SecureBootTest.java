@@ -55,7 +55,8 @@ class SecureBootTest {
         assertThat(vm.postAction("/move?to=" + target).status()).isEqualTo(202);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        Files.readString(LAB.lab().logFile(source)).contains("wrote a UEFI variable"));
+                        Files.readString(LAB.lab().logFile(source))
+                                .contains("wrote a UEFI variable"));
         assertThat(cluster.serverOf(VM)).isEqualTo(source);
         vm.awaitProtected();
 

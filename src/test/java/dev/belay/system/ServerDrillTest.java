@@ -68,7 +68,8 @@ class ServerDrillTest {
         var lockstepGuest = createOnAlpha("twin", "SYSTEM", TestVm.Disk.MIRRORED);
         cluster.postServerAction("bravo", "/activate");
         var expectedOutcomes = Map.of("web", "BOOTS", "shop", "BOOTS", "twin", "TAKEN_OVER");
-        expectedOutcomes.forEach((vm, outcome) -> cluster.awaitFailoverForecast("alpha", vm, outcome));
+        expectedOutcomes.forEach(
+                (vm, outcome) -> cluster.awaitFailoverForecast("alpha", vm, outcome));
         assertThat(webGuest.appendLineToDisk("kept")).contains(1L);
         assertThat(shopGuest.appendLineToDisk("kept")).contains(1L);
 
@@ -101,7 +102,8 @@ class ServerDrillTest {
     @Test
     void scheduledDrillStartsAutomatically() {
         var scheduledTime = Instant.now().plusSeconds(70).truncatedTo(ChronoUnit.MINUTES);
-        var scheduleJson = "{\"at\": \"%s\"}".formatted(scheduledTime.atZone(ZoneOffset.UTC).toLocalTime());
+        var scheduleJson =
+                "{\"at\": \"%s\"}".formatted(scheduledTime.atZone(ZoneOffset.UTC).toLocalTime());
         try {
             assertThat(RawApi.call(witnessApi(), "POST", "/api/v1/drills", scheduleJson).status())
                     .isEqualTo(200);

@@ -20,7 +20,8 @@ final class SmallJournalDisk implements AutoCloseable {
 
     /** Moves the journal to a new tmpfs, and restarts the node process. */
     static SmallJournalDisk mount(Lab lab, String node) throws IOException, InterruptedException {
-        var journalDirectory = new LabNodeDirectory(lab, node, lab.dataDirectory(node).resolve("journal"));
+        var journalDirectory =
+                new LabNodeDirectory(lab, node, lab.dataDirectory(node).resolve("journal"));
         journalDirectory.runWithNodeStopped(
                 """
                 mv $0 $0.moved && mkdir $0

@@ -89,7 +89,8 @@ class SuitePlanTest {
 
     @Test
     void smokeSetStaysWithinBudget() throws IOException {
-        int seconds = readRows("smoke.txt").stream().mapToInt(row -> Integer.parseInt(row[0])).sum();
+        int seconds =
+                readRows("smoke.txt").stream().mapToInt(row -> Integer.parseInt(row[0])).sum();
 
         assertThat(seconds)
                 .as("seconds in src/test/smoke.txt: to add a test, remove another")

@@ -122,7 +122,9 @@ class TestCommandTest {
     void failsWhenStaticAnalysisFails() throws IOException {
         injectFailure("analysis");
 
-        assertThat(runExpectingExitCode(1)).contains("static analysis failed").doesNotContain("tags=smoke");
+        assertThat(runExpectingExitCode(1))
+                .contains("static analysis failed")
+                .doesNotContain("tags=smoke");
     }
 
     private void injectWarning(String file) throws IOException {
@@ -137,7 +139,8 @@ class TestCommandTest {
 
         assertThat(runExpectingExitCode(1)).contains("New.java:[7,9]").doesNotContain("tags=smoke");
         assertThat(runExpectingExitCode(1, "check")).contains("New.java:[7,9]");
-        assertThat(runExpectingExitCode(1, "check", "-q", "-pl", "actors")).contains("New.java:[7,9]");
+        assertThat(runExpectingExitCode(1, "check", "-q", "-pl", "actors"))
+                .contains("New.java:[7,9]");
         assertThat(root.resolve("target/test-results/analysis.log"))
                 .content()
                 .contains("-pl actors")
@@ -195,7 +198,8 @@ class TestCommandTest {
         injectFailure("lockstep");
         runExpectingExitCode(1, "lockstep", "--offline");
 
-        assertThat(runExpectingExitCode(2, "lockstep", "--depe")).contains("unknown option '--depe'");
+        assertThat(runExpectingExitCode(2, "lockstep", "--depe"))
+                .contains("unknown option '--depe'");
         assertThat(root.resolve("target/test-results/lockstep/maven.log"))
                 .content()
                 .contains("--offline");
@@ -203,7 +207,8 @@ class TestCommandTest {
 
     @Test
     void topicThatRanNoTestsDoesNotPass() throws IOException {
-        assertThat(runExpectingExitCode(1, "lockstep", "-pl", "deployment")).contains("lockstep   no tests");
+        assertThat(runExpectingExitCode(1, "lockstep", "-pl", "deployment"))
+                .contains("lockstep   no tests");
         assertThat(runExpectingExitCode(0, "lockstep", "backup", "-pl", "deployment"))
                 .contains("lockstep   no tests", "backup     passed");
     }
@@ -240,7 +245,8 @@ class TestCommandTest {
         runExpectingExitCode(1, "backup");
         Files.delete(failureMarker);
 
-        assertThat(runExpectingExitCode(0, "--deep")).contains("lockstep   passed earlier", "tags=backup");
+        assertThat(runExpectingExitCode(0, "--deep"))
+                .contains("lockstep   passed earlier", "tags=backup");
     }
 
     @Test

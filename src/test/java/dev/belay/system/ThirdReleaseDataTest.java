@@ -27,7 +27,8 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     @TempDir static Path directory;
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("released3", ThirdReleaseDataTest::withRecordedData);
+    static final LabExtension LAB =
+            new LabExtension("released3", ThirdReleaseDataTest::withRecordedData);
 
     ThirdReleaseDataTest() {
         super(LAB, RECORDING);
@@ -41,7 +42,8 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void preservesImagesAndDisks() {
-        assertEventually(() -> assertContainsJson(get("/api/v1/images"), RECORDING.json("images.json")));
+        assertEventually(
+                () -> assertContainsJson(get("/api/v1/images"), RECORDING.json("images.json")));
         for (var vm : List.of("web", "twin")) {
             assertEventually(() ->
                     assertThat(describeDiskFiles(vm, get("/api/v1/disks")))
@@ -52,8 +54,10 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void preservesBackupAndDrillSchedules() {
-        assertEventually(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
-        assertEventually(() -> assertContainsJson(get("/api/v1/drills"), RECORDING.json("drills.json")));
+        assertEventually(
+                () -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
+        assertEventually(
+                () -> assertContainsJson(get("/api/v1/drills"), RECORDING.json("drills.json")));
     }
 
     /** This test runs last, because it deletes a VM that the other tests need. */

@@ -88,7 +88,9 @@ class TunnelTest {
                 .untilAsserted(() ->
                         assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
 
-        assertThat(cluster.epoch("mail")).as("epoch of the VM (a failover would increase it)").isEqualTo(epoch);
+        assertThat(cluster.epoch("mail"))
+                .as("epoch of the VM (a failover would increase it)")
+                .isEqualTo(epoch);
         assertThat(guest.appendLineToDisk("line")).isPresent();
         assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
         cluster.deleteVm("mail");
@@ -137,7 +139,8 @@ class TunnelTest {
                                 .allSatisfy(node -> {
                                     assertThat(node.path("encrypted").asBoolean())
                                             .isEqualTo(expectEnabled);
-                                    assertThat(node.path("closed").asBoolean()).isEqualTo(expectEnabled);
+                                    assertThat(node.path("closed").asBoolean())
+                                            .isEqualTo(expectEnabled);
                                 }));
     }
 

@@ -98,7 +98,9 @@ class UefiTest {
 
     private static WebSocket openConsole(HttpClient client) throws Exception {
         var address =
-                apiUri().resolve(VM_PATH + "/console/stream").toString().replaceFirst("^http", "ws");
+                apiUri().resolve(VM_PATH + "/console/stream")
+                        .toString()
+                        .replaceFirst("^http", "ws");
         return client.newWebSocketBuilder()
                 .buildAsync(URI.create(address), new WebSocket.Listener() {})
                 .get();
@@ -107,7 +109,8 @@ class UefiTest {
     private static String readConsoleLog() throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             var request =
-                    HttpRequest.newBuilder(apiUri().resolve(VM_PATH + "/console?lines=10000")).build();
+                    HttpRequest.newBuilder(apiUri().resolve(VM_PATH + "/console?lines=10000"))
+                            .build();
             return client.send(request, BodyHandlers.ofString()).body();
         }
     }

@@ -46,7 +46,8 @@ class UnhealthyServerMigrationTest {
             cluster.lab().injectFault(unhealthyServer, ComponentFault.UPLINK_CARRIER);
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> cluster.serverOf(VM_NAME).equals(cluster.otherServer(unhealthyServer)));
+                    .until(() ->
+                            cluster.serverOf(VM_NAME).equals(cluster.otherServer(unhealthyServer)));
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> uplinkHealth(unhealthyServer).equals("FAILED"));

@@ -51,7 +51,8 @@ class UpdateTest {
 
     @Test
     void updateAndRollbackCauseNoRebootOrBrokenConnection() throws IOException {
-        cluster.finishUpdate(); // Start from the newest cluster version that the previous release supports.
+        cluster.finishUpdate(); // Start from the newest cluster version that the previous release
+        // supports.
         var guests = new LinkedHashMap<String, GuestClient>();
         var bootIds = new LinkedHashMap<String, Optional<String>>();
         var steadyClients = new LinkedHashMap<String, SteadyClient>();

@@ -39,8 +39,7 @@ final class VmHistoryChecker implements AutoCloseable {
     private final List<Long> acknowledgedLineNumbers = new ArrayList<>();
     private volatile boolean closed;
 
-    private record ProbeReply(
-            String bootId, String location, long sentNanos, long receivedNanos) {}
+    private record ProbeReply(String bootId, String location, long sentNanos, long receivedNanos) {}
 
     private VmHistoryChecker(Lab lab, String vm, GuestClient guest) {
         this.lab = lab;
@@ -100,8 +99,7 @@ final class VmHistoryChecker implements AutoCloseable {
         guest.bootId()
                 .ifPresent(bootId -> {
                     synchronized (this) {
-                        replies.add(
-                                new ProbeReply(bootId, location, sentNanos, System.nanoTime()));
+                        replies.add(new ProbeReply(bootId, location, sentNanos, System.nanoTime()));
                     }
                 });
     }
@@ -180,8 +178,7 @@ final class VmHistoryChecker implements AutoCloseable {
         replies.stream()
                 .sorted(Comparator.comparingLong(ProbeReply::receivedNanos))
                 .forEach(reply ->
-                        byBoot.computeIfAbsent(reply.bootId, _ -> new ArrayList<>())
-                                .add(reply));
+                        byBoot.computeIfAbsent(reply.bootId, _ -> new ArrayList<>()).add(reply));
         var violations = new ArrayList<String>();
         var boots = new ArrayList<>(byBoot.values());
         for (int i = 1; i < boots.size(); i++) {

@@ -81,7 +81,10 @@ class WireNamesTest {
         Files.write(Path.of("target/wire-names.txt"), lines);
 
         var golden = Files.readAllLines(GOLDEN_FILE);
-        assertThat(Stream.concat(linesOnlyInFirst("- ", golden, lines), linesOnlyInFirst("+ ", lines, golden)))
+        assertThat(
+                        Stream.concat(
+                                linesOnlyInFirst("- ", golden, lines),
+                                linesOnlyInFirst("+ ", lines, golden)))
                 .as("changes to %s; see docs/developer/wire-names.md", GOLDEN_FILE)
                 .isEmpty();
     }
@@ -91,7 +94,8 @@ class WireNamesTest {
         assertThat(kryo.eventTypes()).isNotEmpty().allMatch(JournalEvent.class::isAssignableFrom);
     }
 
-    private static Stream<String> linesOnlyInFirst(String sign, List<String> first, List<String> second) {
+    private static Stream<String> linesOnlyInFirst(
+            String sign, List<String> first, List<String> second) {
         var unmatched = new ArrayList<>(first);
         second.forEach(unmatched::remove);
         return unmatched.stream().map(line -> "\n" + sign + line);
@@ -128,7 +132,8 @@ class WireNamesTest {
     private static ObjectMapper mapperOf(Class<?> owner) throws IllegalAccessException {
         var field =
                 Stream.of(owner.getDeclaredFields())
-                        .filter(candidate -> ObjectMapper.class.isAssignableFrom(candidate.getType()))
+                        .filter(candidate ->
+                                ObjectMapper.class.isAssignableFrom(candidate.getType()))
                         .findFirst()
                         .orElseThrow();
         field.setAccessible(true);

@@ -89,8 +89,10 @@ final class BareColo implements AutoCloseable, QmpListener {
     private final QmpClient primary;
     private long checkpointStartNanos;
     private long checkpointCount;
+
     /** Counts the checkpoints that began before 85% of the regular interval had elapsed. */
     private long earlyCheckpointCount;
+
     private long pausedNanos;
 
     /**
@@ -127,6 +129,7 @@ final class BareColo implements AutoCloseable, QmpListener {
 
     /**
      * Starts a QEMU process.
+     *
      * @param name "a" for the primary, or "b" for the secondary
      */
     private QmpClient startQemu(String name, String options) throws IOException {

@@ -5,12 +5,17 @@ import dev.belay.lab.LabException;
 /**
  * A lockstep VM's checkpoint counters over a period of time. A checkpoint briefly pauses the
  * primary to copy its state to the secondary.
+ *
  * @param earlyCount the number of checkpoints that happened early because the output of the primary
- * and the secondary differed
+ *     and the secondary differed
  * @param intervalMillis the checkpoint interval at the end of the period
  */
 record CheckpointTotals(
-        double elapsedSeconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
+        double elapsedSeconds,
+        long count,
+        long earlyCount,
+        long pausedMillis,
+        long intervalMillis) {
     private static final int MIN_INTERVAL_TO_PAUSE_RATIO = 3;
 
     /**

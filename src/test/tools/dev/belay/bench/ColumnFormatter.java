@@ -8,8 +8,7 @@ import java.util.stream.Stream;
 final class ColumnFormatter {
     private ColumnFormatter() {}
 
-    static String formatTable(
-            int leftAlignedCount, List<String> header, List<List<String>> rows) {
+    static String formatTable(int leftAlignedCount, List<String> header, List<List<String>> rows) {
         var allRows = Stream.concat(Stream.of(header), rows.stream()).toList();
         var text = new StringBuilder();
         for (var row : allRows) {

@@ -138,7 +138,8 @@ final class ComponentFailureBenchmark {
                     TestVm.of("plain")
                             .withDisk(TestVm.Disk.EPHEMERAL)
                             .withBootTimeout(LockstepTestbed.TIMEOUT);
-            var unmirroredLatencies = measureWriteLatencies(testbed.lab().createVm(unmirroredVm).address());
+            var unmirroredLatencies =
+                    measureWriteLatencies(testbed.lab().createVm(unmirroredVm).address());
             return List.of(
                     Metric.of("a line written to a mirrored disk", "ms", mirroredLatencies),
                     Metric.of("... to an ephemeral one", "ms", unmirroredLatencies),

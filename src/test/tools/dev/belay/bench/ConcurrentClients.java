@@ -67,7 +67,8 @@ final class ConcurrentClients {
                                         duration,
                                         () ->
                                                 measureLatenciesMillis(
-                                                        unassignedConnections.remove(), deadlineNanos))
+                                                        unassignedConnections.remove(),
+                                                        deadlineNanos))
                                 .stream()
                                 .flatMap(List::stream)
                                 .toList();

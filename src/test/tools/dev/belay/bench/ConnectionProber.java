@@ -38,6 +38,7 @@ final class ConnectionProber implements AutoCloseable {
     /**
      * Returns the time at which service resumed: the end of the longest gap between replies. The
      * result is empty until a reply has arrived after {@code injectionEnd}.
+     *
      * @param injectionStart when the injection of the fault began
      */
     OptionalLong recoveredAt(long injectionStart, long injectionEnd) {

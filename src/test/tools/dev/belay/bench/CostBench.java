@@ -74,7 +74,8 @@ final class CostBench implements Callable<Integer> {
                             runs, Duration.ofSeconds(seconds), new TimedProgress(System.err));
             spec.commandLine()
                     .getOut()
-                    .println(json ? MetricFormatter.json(costs) : EncryptionCost.formatTable(costs));
+                    .println(
+                            json ? MetricFormatter.json(costs) : EncryptionCost.formatTable(costs));
             spec.commandLine().getOut().flush();
             return 0;
         }

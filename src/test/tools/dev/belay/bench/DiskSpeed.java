@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  * Runs {@code qemu-img bench} on each QEMU block graph in {@link DiskGraphs}, and holds the
  * results. The graphs are measured in turn over several rounds, so that other activity on the
  * machine affects all graphs about equally.
+ *
  * @param notes the extent count and checksum throughput of each test file
  */
 record DiskSpeed(List<Row> rows, List<String> notes) {
@@ -51,6 +52,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
 
     /**
      * The result for one workload.
+     *
      * @param load the workload's name
      * @param ratio the IOPS relative to plain QEMU
      * @param cpuMicros the CPU time per request
@@ -74,7 +76,9 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                 var extents =
                         Tool.run(
                                         LockstepTestbed.TIMEOUT,
-                                        List.of("/usr/sbin/filefrag", graphs.localDiskFile().toString()))
+                                        List.of(
+                                                "/usr/sbin/filefrag",
+                                                graphs.localDiskFile().toString()))
                                 .output()
                                 .replaceAll(".*: | found", "")
                                 .strip();
@@ -106,9 +110,11 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
      * Adds one cell to each row. A run with a single request measures the startup overhead, which
      * is subtracted from the CPU time.
      */
-    private static void measureWorkload(DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {
+    private static void measureWorkload(
+            DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {
         var images = List.copyOf(graphs.imageArguments().values());
-        var overheadSamples = images.stream().map(image -> run(graphs, image, workload, 1)).toList();
+        var overheadSamples =
+                images.stream().map(image -> run(graphs, image, workload, 1)).toList();
         var previousRound =
                 images.stream()
                         .map(image ->
@@ -197,7 +203,8 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
 
     String formatTable() {
         var header =
-                Stream.concat(Stream.of("FILE", "PATH"), WORKLOADS.stream().map(Workload::name)).toList();
+                Stream.concat(Stream.of("FILE", "PATH"), WORKLOADS.stream().map(Workload::name))
+                        .toList();
         var lines =
                 rows.stream()
                         .map(row ->

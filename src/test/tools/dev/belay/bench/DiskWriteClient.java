@@ -137,6 +137,7 @@ final class DiskWriteClient implements AutoCloseable {
     /**
      * Compares the acknowledged lines with the guest's file. The guest replies to "?" with the
      * file's line count and checksum.
+     *
      * @throws LabException if the guest cannot be queried
      */
     LineCounts verify() {

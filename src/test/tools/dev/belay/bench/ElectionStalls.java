@@ -22,9 +22,10 @@ public final class ElectionStalls {
 
     /**
      * The measurements for one leader failure.
+     *
      * @param longestHostWait the longest wait for a CPU or the disk on the host
      * @param isHostResponsive whether the host's fsync latency and longest wait were within the
-     * limits that Belay assumes
+     *     limits that Belay assumes
      */
     public record Stall(
             LeaderFault fault,
@@ -34,7 +35,9 @@ public final class ElectionStalls {
             Duration longestHostWait,
             boolean isHostResponsive) {
         public Duration maxLatency() {
-            return maxRenewalLatency.compareTo(maxWriteLatency) > 0 ? maxRenewalLatency : maxWriteLatency;
+            return maxRenewalLatency.compareTo(maxWriteLatency) > 0
+                    ? maxRenewalLatency
+                    : maxWriteLatency;
         }
     }
 

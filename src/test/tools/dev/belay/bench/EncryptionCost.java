@@ -14,6 +14,7 @@ import java.util.List;
 final class EncryptionCost {
     /** Reports "closed" once all nodes have switched to encrypted traffic. */
     private static final String ENCRYPTION_PATH = "/api/v1/cluster/encryption";
+
     private static final Duration SETTLE_TIME = Duration.ofSeconds(3);
     private static final double NANOS_PER_MILLI = 1e6;
 
@@ -23,11 +24,12 @@ final class EncryptionCost {
 
     /**
      * The results of one phase (unencrypted or encrypted), in milliseconds.
+     *
      * @param writeLatencies the latencies of writes to a mirrored disk
      * @param checkpointPauses for each run, the average time that the VM is paused to copy its
-     * state to the secondary
+     *     state to the secondary
      * @param failoverStalls for each run, a client's longest wait after the primary server loses
-     * power
+     *     power
      */
     private record Costs(
             List<Double> writeLatencies,
@@ -41,7 +43,8 @@ final class EncryptionCost {
         this.progress = progress;
     }
 
-    static List<Metric> measure(int runs, Duration sampleTime, LabOptions.ProgressListener progress) {
+    static List<Metric> measure(
+            int runs, Duration sampleTime, LabOptions.ProgressListener progress) {
         try (var testbed = LockstepTestbed.start("RESTART", progress)) {
             var benchmark = new EncryptionCost(testbed, sampleTime, progress);
             var plaintext = benchmark.measurePhase("unencrypted", runs);
@@ -96,7 +99,8 @@ final class EncryptionCost {
             RestartTestbed.sleep(SETTLE_TIME);
             progress.report(label + ": checkpoints");
             var initialTotals = CheckpointTotals.read(testbed);
-            GuestLoadGenerator.measureLatenciesMillis(testbed.guestAddress(), ReplyKind.DIVERGING, sampleTime);
+            GuestLoadGenerator.measureLatenciesMillis(
+                    testbed.guestAddress(), ReplyKind.DIVERGING, sampleTime);
             costs.checkpointPauses()
                     .add(CheckpointTotals.readSince(initialTotals, testbed).averagePauseMillis());
             progress.report(label + ": power cut");
@@ -132,14 +136,16 @@ final class EncryptionCost {
             var powerCutAtNanos = System.nanoTime();
             testbed.lab().cutPower(oldPrimary);
             LockstepTestbed.await(
-                    "the other server to take over", () -> !testbed.primaryServer().equals(oldPrimary));
+                    "the other server to take over",
+                    () -> !testbed.primaryServer().equals(oldPrimary));
             RestartTestbed.sleep(SETTLE_TIME);
             writer.failure()
                     .ifPresent(reason -> {
                         throw new LabException(
                                 "%.0f ms after the power cut, the client lost its connection: %s"
                                         .formatted(
-                                                (System.nanoTime() - powerCutAtNanos) / NANOS_PER_MILLI,
+                                                (System.nanoTime() - powerCutAtNanos)
+                                                        / NANOS_PER_MILLI,
                                                 reason));
                     });
             return writer.maxLatencyMillis();

@@ -85,7 +85,8 @@ public enum EsxiSnapshot {
     public Path write(Path directory, String parentName, long diskBytes, Map<Long, byte[]> blocks)
             throws IOException {
         boolean isSeSparse = this == SE_SPARSE;
-        int tableCount = Math.toIntExact(Math.ceilDiv(diskBytes, (long) grainBytes * ENTRIES_PER_TABLE));
+        int tableCount =
+                Math.toIntExact(Math.ceilDiv(diskBytes, (long) grainBytes * ENTRIES_PER_TABLE));
         int tablesOffset =
                 DIRECTORY_OFFSET
                         + Math.ceilDiv(tableCount * entryBytes, SECTOR_BYTES) * SECTOR_BYTES;
@@ -114,7 +115,10 @@ public enum EsxiSnapshot {
                 metadata.putLong(144, tablesOffset / SECTOR_BYTES)
                         .putLong(192, grainsOffset / SECTOR_BYTES);
             } else {
-                metadata.putInt(0x44574f43).putInt(1).putInt(3).putInt((int) (diskBytes / SECTOR_BYTES));
+                metadata.putInt(0x44574f43)
+                        .putInt(1)
+                        .putInt(3)
+                        .putInt((int) (diskBytes / SECTOR_BYTES));
                 metadata.putInt(1).putInt(DIRECTORY_OFFSET / SECTOR_BYTES).putInt(tableCount);
             }
             long writtenBlockCount = 0;
@@ -129,7 +133,9 @@ public enum EsxiSnapshot {
                             tablesOffset + grainIndex * entryBytes,
                             isAllZeros
                                     ? 2L << 60
-                                    : (3L << 60) | ((writtenBlockCount & 0xfff) << 48) | (writtenBlockCount >> 12));
+                                    : (3L << 60)
+                                            | ((writtenBlockCount & 0xfff) << 48)
+                                            | (writtenBlockCount >> 12));
                 } else {
                     metadata.putInt(
                             DIRECTORY_OFFSET + tableIndex * entryBytes,
@@ -138,7 +144,9 @@ public enum EsxiSnapshot {
                     for (int k = 0; k < BLOCK_BYTES / grainBytes; k++) {
                         metadata.putInt(
                                 tablesOffset + (grainIndex + k) * entryBytes,
-                                (int) ((grainsOffset + writtenBlockCount * BLOCK_BYTES) / SECTOR_BYTES)
+                                (int)
+                                                ((grainsOffset + writtenBlockCount * BLOCK_BYTES)
+                                                        / SECTOR_BYTES)
                                         + k);
                     }
                 }

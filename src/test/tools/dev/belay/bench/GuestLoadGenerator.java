@@ -88,7 +88,8 @@ final class GuestLoadGenerator {
     }
 
     /** Measures a single client that pauses between requests. */
-    static List<Double> measureLatenciesMillis(String address, ReplyKind replyKind, Duration duration) {
+    static List<Double> measureLatenciesMillis(
+            String address, ReplyKind replyKind, Duration duration) {
         var latencies = new ArrayList<Double>();
         try (var connection = new Connection(address, replyKind)) {
             var warmUpEndNanos = System.nanoTime() + WARM_UP.toNanos();

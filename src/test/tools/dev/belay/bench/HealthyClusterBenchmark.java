@@ -39,7 +39,9 @@ final class HealthyClusterBenchmark {
             var elapsedSeconds = (System.nanoTime() - startNanos) / 1e9;
             for (int i = 0; i < jvmPids.size(); i++) {
                 cpuPercent.add(
-                        100 * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i)) / elapsedSeconds);
+                        100
+                                * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i))
+                                / elapsedSeconds);
                 memoryMib.add(residentMib(jvmPids.get(i)));
             }
         }

@@ -30,11 +30,13 @@ final class HostLatencyMonitor implements AutoCloseable {
 
     /**
      * The host's latency over a period.
+     *
      * @param longestWait the longest wait for a CPU or the disk
      */
     record Latency(Duration medianFsync, Duration longestWait) {
         boolean isWithinLimits() {
-            return medianFsync.compareTo(MAX_MEDIAN_FSYNC) <= 0 && longestWait.compareTo(MAX_WAIT) <= 0;
+            return medianFsync.compareTo(MAX_MEDIAN_FSYNC) <= 0
+                    && longestWait.compareTo(MAX_WAIT) <= 0;
         }
     }
 

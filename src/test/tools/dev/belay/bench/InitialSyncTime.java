@@ -1,9 +1,9 @@
 package dev.belay.bench;
 
-import dev.belay.model.WireName;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
+import dev.belay.model.WireName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

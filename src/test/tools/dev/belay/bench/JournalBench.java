@@ -56,6 +56,7 @@ public final class JournalBench {
 
     /**
      * The results of one run.
+     *
      * @param writes the latencies of sequential writes submitted on a follower
      * @param fsync the latencies of appending one event's bytes to a plain file and calling fsync
      */

@@ -33,7 +33,8 @@ final class LockstepCost {
     /**
      * A checkpoint interval.
      *
-     * @param fixedLength the interval, or empty if Belay tunes it automatically (labeled "governed")
+     * @param fixedLength the interval, or empty if Belay tunes it automatically (labeled
+     *     "governed")
      */
     record Interval(Optional<Duration> fixedLength) {
         String label() {
@@ -145,7 +146,8 @@ final class LockstepCost {
                 sample(testbed.guestAddress(), replyKind, WARM_UP);
             }
             while (!remainingIntervals.isEmpty()) {
-                rows.addAll(measureInterval(testbed, remainingIntervals.getFirst(), configsByServer));
+                rows.addAll(
+                        measureInterval(testbed, remainingIntervals.getFirst(), configsByServer));
                 remainingIntervals.removeFirst();
             }
         } catch (IOException | RuntimeException e) {
@@ -175,7 +177,8 @@ final class LockstepCost {
         var checkpoints = new EnumMap<ReplyKind, CheckpointTotals>(ReplyKind.class);
         for (var replyKind : ReplyKind.values()) {
             var initialTotals = CheckpointTotals.read(testbed);
-            lockstepSamples.put(replyKind, sample(testbed.guestAddress(), replyKind, plan.duration()));
+            lockstepSamples.put(
+                    replyKind, sample(testbed.guestAddress(), replyKind, plan.duration()));
             checkpoints.put(replyKind, CheckpointTotals.readSince(initialTotals, testbed));
         }
         testbed.leaveLockstep();

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 /**
  * Formats the results of {@link LockstepCost} as a table or as JSON. The report labels each result
  * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
+ *
  * @param failureCount the number of checkpoint intervals that could not be measured
  */
 record LockstepCostReport(List<Row> rows, int failureCount) {
@@ -29,13 +30,15 @@ record LockstepCostReport(List<Row> rows, int failureCount) {
     record Sample(List<Double> latenciesMillis, List<Double> repliesPerSecond) {
         private Sample merge(Sample other) {
             return new Sample(
-                    concat(latenciesMillis, other.latenciesMillis), concat(repliesPerSecond, other.repliesPerSecond));
+                    concat(latenciesMillis, other.latenciesMillis),
+                    concat(repliesPerSecond, other.repliesPerSecond));
         }
     }
 
     /**
      * The results for one checkpoint interval and one kind of reply from the guest. A checkpoint is
      * "early" if it was forced because the primary and the secondary produced different output.
+     *
      * @param interval a fixed interval, or "governed" if Belay adjusts the interval automatically
      */
     record Row(
@@ -96,10 +99,18 @@ record LockstepCostReport(List<Row> rows, int failureCount) {
             return Stream.of(
                     latencyMetric("RESTART", standalone),
                     latencyMetric("SYSTEM", lockstep),
-                    Metric.of("... RESTART: replies a second", "replies/s", standalone.repliesPerSecond()),
-                    Metric.of("... SYSTEM: replies a second", "replies/s", lockstep.repliesPerSecond()),
+                    Metric.of(
+                            "... RESTART: replies a second",
+                            "replies/s",
+                            standalone.repliesPerSecond()),
+                    Metric.of(
+                            "... SYSTEM: replies a second",
+                            "replies/s",
+                            lockstep.repliesPerSecond()),
                     singleValue(
-                            "... checkpoints a second", "checkpoints/s", checkpoints.checkpointsPerSecond()),
+                            "... checkpoints a second",
+                            "checkpoints/s",
+                            checkpoints.checkpointsPerSecond()),
                     singleValue(
                             "... their pause, on average", "ms", checkpoints.averagePauseMillis()),
                     singleValue("... of them early", "checkpoints", checkpoints.earlyCount()),

@@ -45,13 +45,14 @@ final class LockstepFailoverBenchmark {
 
     /**
      * The durations measured in one failover, in milliseconds.
+     *
      * @param takeover the time until the new primary serves clients
      * @param newConnection the time until a new connection gets a reply
      * @param existingConnection the longest wait on an existing connection
      * @param resync the time to restore lockstep
      * @param resyncStall a client's longest wait during the resync
      * @param decision how long the cluster took to decide on the failover, or empty if the deciding
-     * node failed too
+     *     node failed too
      */
     private record Run(
             double takeover,
@@ -251,7 +252,8 @@ final class LockstepFailoverBenchmark {
             client.resetLongestWait();
             faultTime = fault.inject(testbed, primary);
             var injectionDoneNanos = System.nanoTime();
-            var faultNanos = injectionDoneNanos - Duration.between(faultTime, Instant.now()).toNanos();
+            var faultNanos =
+                    injectionDoneNanos - Duration.between(faultTime, Instant.now()).toNanos();
             LockstepTestbed.await(
                     "a reply on a new connection",
                     () -> prober.recoveredAt(faultNanos, injectionDoneNanos).isPresent());

@@ -49,8 +49,8 @@ final class LockstepTestbed implements AutoCloseable {
     /**
      * Starts a cluster with a custom VM.
      *
-     * @param vmSetup a function that creates a VM named {@link RestartTestbed#VM_NAME} and returns its IP
-     *     address
+     * @param vmSetup a function that creates a VM named {@link RestartTestbed#VM_NAME} and returns
+     *     its IP address
      */
     static LockstepTestbed startWithCustomVm(Function<Lab, String> vmSetup) {
         var lab = Lab.up(RestartTestbed.options());

@@ -7,6 +7,7 @@ import java.util.OptionalDouble;
 /**
  * A quantity that a benchmark has measured. The optional targets are upper limits; a metric without
  * targets is reported but cannot fail.
+ *
  * @param values the samples, one per run
  */
 public record Metric(

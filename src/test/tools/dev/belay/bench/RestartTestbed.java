@@ -88,7 +88,8 @@ final class RestartTestbed implements AutoCloseable {
         await(
                 "the VM to run",
                 () ->
-                        vmJson().filter(vm -> vm.path("state").asText().equals("Running")).isPresent()
+                        vmJson().filter(vm -> vm.path("state").asText().equals("Running"))
+                                        .isPresent()
                                 && lab.qemus(VM_NAME).size() == 1);
     }
 

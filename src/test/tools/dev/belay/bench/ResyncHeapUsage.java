@@ -1,9 +1,9 @@
 package dev.belay.bench;
 
-import dev.belay.model.WireName;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
+import dev.belay.model.WireName;
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Files;

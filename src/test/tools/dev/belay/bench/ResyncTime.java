@@ -25,6 +25,7 @@ import java.util.Random;
 /**
  * Measures how long it takes to bring a VM's disk mirror up to date after one of its two servers
  * has lost power.
+ *
  * @param server the role of the server that lost power: "primary" or "secondary"
  * @param seconds the time from power-on until the mirror is up to date, including node startup
  * @param syncSeconds the part of that time spent syncing disks

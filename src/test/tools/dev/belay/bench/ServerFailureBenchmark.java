@@ -63,14 +63,20 @@ final class ServerFailureBenchmark {
     }
 
     private static List<Metric> measure(
-            Benchmark.Plan plan, FailureMode mode, FenceBehavior fenceBehavior, double targetMillis) {
+            Benchmark.Plan plan,
+            FailureMode mode,
+            FenceBehavior fenceBehavior,
+            double targetMillis) {
         var description =
                 mode.description
-                        + (fenceBehavior == FenceBehavior.OFF ? ", no fence agent" : ", fence agent");
+                        + (fenceBehavior == FenceBehavior.OFF
+                                ? ", no fence agent"
+                                : ", fence agent");
         var leaderTimes = new ArrayList<Double>();
         var followerTimes = new ArrayList<Double>();
         try (var testbed =
-                RestartTestbed.start(RestartTestbed.options().withFenceAgents(fenceBehavior), plan.progress())) {
+                RestartTestbed.start(
+                        RestartTestbed.options().withFenceAgents(fenceBehavior), plan.progress())) {
             testbed.createVm();
             while (followerTimes.size() < plan.runs()) {
                 measureRestart(testbed, plan, mode, description, false, followerTimes);

@@ -23,7 +23,8 @@ import java.util.stream.IntStream;
  */
 final class VoterLab implements AutoCloseable {
     /** A completed lease renewal or write. Times are based on {@link System#nanoTime}. */
-    record CompletedRequest(String voter, String operation, long sentAtNanos, long latencyNanos, boolean ok) {}
+    record CompletedRequest(
+            String voter, String operation, long sentAtNanos, long latencyNanos, boolean ok) {}
 
     private static final int PORT = 7356;
 
@@ -40,6 +41,7 @@ final class VoterLab implements AutoCloseable {
 
     /** Also serves as the prefix of the voters' namespaces. */
     private final String bridgeNamespace = "blyv" + ProcessHandle.current().pid() % 100_000;
+
     private final Path directory;
     private final Duration minElectionTimeout;
     private final Duration maxElectionTimeout;
@@ -231,7 +233,8 @@ final class VoterLab implements AutoCloseable {
                         >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
                 && recentRequests.stream()
                         .allMatch(request ->
-                                request.ok() && request.latencyNanos() < MAX_STABLE_LATENCY.toNanos());
+                                request.ok()
+                                        && request.latencyNanos() < MAX_STABLE_LATENCY.toNanos());
     }
 
     static void awaitTrue(Supplier<String> description, BooleanSupplier condition) {

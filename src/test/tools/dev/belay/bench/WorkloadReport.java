@@ -12,6 +12,7 @@ import java.util.stream.Stream;
  * levels. At level RESTART, the VM runs on one server. At level SYSTEM, it runs in lockstep, and
  * pauses for checkpoints that synchronize its two replicas. An "early" checkpoint is triggered by a
  * difference in the replicas' outputs.
+ *
  * @param otherMetrics the results that belong to no workload
  */
 record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasurementCount) {
@@ -49,13 +50,14 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasu
                     String.valueOf(clients),
                     // Throughput is meaningless if the client's think time limits it.
                     workload.thinkTime().isZero()
-                            ? formatBothLevels(
-                                    sample -> OptionalDouble.of(Metric.median(sample.repliesPerSecond())))
+                            ? formatBothLevels(sample ->
+                                    OptionalDouble.of(Metric.median(sample.repliesPerSecond())))
                             : "-",
                     formatBothLevels(
                             sample -> OptionalDouble.of(Metric.median(sample.latenciesMillis()))),
                     formatBothLevels(sample -> Metric.of("", "", sample.latenciesMillis()).p99()),
-                    ColumnFormatter.formatNumber(checkpoints.earlyCount() / checkpoints.elapsedSeconds()),
+                    ColumnFormatter.formatNumber(
+                            checkpoints.earlyCount() / checkpoints.elapsedSeconds()),
                     "%.0f %%".formatted(checkpoints.percentPaused()),
                     "%.1f s".formatted(clockLag.toMillis() / 1e3));
         }
@@ -81,7 +83,8 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasu
                                     singleValue(
                                             "... early checkpoints a second",
                                             "checkpoints/s",
-                                            checkpoints.earlyCount() / checkpoints.elapsedSeconds()),
+                                            checkpoints.earlyCount()
+                                                    / checkpoints.elapsedSeconds()),
                                     singleValue(
                                             "... time paused", "%", checkpoints.percentPaused()),
                                     singleValue(

@@ -44,7 +44,8 @@ final class WorkloadRunner {
 
     private record Case(Workload workload, int clientCount) {
         private String label() {
-            return "%s, clients: %d".formatted(MetricLabels.of(workload.description()), clientCount);
+            return "%s, clients: %d"
+                    .formatted(MetricLabels.of(workload.description()), clientCount);
         }
     }
 
@@ -156,7 +157,8 @@ final class WorkloadRunner {
                         WorkloadReport.singleValue(
                                 "... in bare QEMU",
                                 "x",
-                                slowdown(row.workload(), standaloneSamples.next(), lockstepSample)));
+                                slowdown(
+                                        row.workload(), standaloneSamples.next(), lockstepSample)));
             }
         }
     }
@@ -165,10 +167,13 @@ final class WorkloadRunner {
      * Returns the factor by which lockstep reduces throughput. If the client waits between
      * requests, the factor is based on median latency instead.
      */
-    private static double slowdown(Workload workload, Sample standaloneSample, Sample lockstepSample) {
+    private static double slowdown(
+            Workload workload, Sample standaloneSample, Sample lockstepSample) {
         return workload.thinkTime().isZero()
-                ? Metric.median(standaloneSample.repliesPerSecond()) / Metric.median(lockstepSample.repliesPerSecond())
-                : Metric.median(lockstepSample.latenciesMillis()) / Metric.median(standaloneSample.latenciesMillis());
+                ? Metric.median(standaloneSample.repliesPerSecond())
+                        / Metric.median(lockstepSample.repliesPerSecond())
+                : Metric.median(lockstepSample.latenciesMillis())
+                        / Metric.median(standaloneSample.latenciesMillis());
     }
 
     private List<Case> cases() {
@@ -280,7 +285,8 @@ final class WorkloadRunner {
     private void addPowerCutMetrics(PersistentClients clients, TransactionAudit audit) {
         otherMetrics.add(longestWaitMetric("HTTPS", clients.webStatistics()));
         otherMetrics.add(longestWaitMetric("data base", clients.databaseStatistics()));
-        otherMetrics.add(errorCountMetric("connections lost, or replies wrong", countErrors(clients)));
+        otherMetrics.add(
+                errorCountMetric("connections lost, or replies wrong", countErrors(clients)));
         otherMetrics.add(
                 errorCountMetric(
                         "transactions missing or repeated, of %d acknowledged"
@@ -294,7 +300,8 @@ final class WorkloadRunner {
                                 .count()));
     }
 
-    private static Metric longestWaitMetric(String service, PersistentClients.Statistics statistics) {
+    private static Metric longestWaitMetric(
+            String service, PersistentClients.Statistics statistics) {
         return WorkloadReport.singleValue(
                 "power cut: longest wait, " + service, "ms", statistics.longestWait().toMillis());
     }

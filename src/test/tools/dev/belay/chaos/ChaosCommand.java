@@ -170,7 +170,8 @@ public final class ChaosCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (runToCheck.isPresent()) {
-            return printAndGetExitCode(HistoryChecker.check(ChaosRun.historyFile(runToCheck.get())));
+            return printAndGetExitCode(
+                    HistoryChecker.check(ChaosRun.historyFile(runToCheck.get())));
         }
         if (!runsToSummarize.isEmpty()) {
             return printAndGetExitCode(
@@ -249,7 +250,8 @@ public final class ChaosCommand implements Callable<Integer> {
     private TargetCluster openCluster(ProgressListener progress) {
         if (!vms.isEmpty()) {
             return ExistingCluster.of(
-                    apiOptions.connect(), new Scope(vms, targetServers, remoteShellCommand.map(RemoteShell::parse)));
+                    apiOptions.connect(),
+                    new Scope(vms, targetServers, remoteShellCommand.map(RemoteShell::parse)));
         }
         return switch (environment) {
             case LAB ->

@@ -46,15 +46,20 @@ public final class ClusterApi implements AutoCloseable {
          * @throws RequestException if a token or certificate file cannot be read
          */
         public ClusterApi connect() {
-            boolean usesHttps = nodeUris.stream().anyMatch(node -> "https".equals(node.getScheme()));
+            boolean usesHttps =
+                    nodeUris.stream().anyMatch(node -> "https".equals(node.getScheme()));
             return execute(() -> {
                 var token = auth.token();
-                return of(nodeUris, token, usesHttps ? Optional.of(auth.sslContext()) : Optional.empty());
+                return of(
+                        nodeUris,
+                        token,
+                        usesHttps ? Optional.of(auth.sslContext()) : Optional.empty());
             });
         }
     }
 
-    static ClusterApi of(List<URI> nodeUris, Optional<String> token, Optional<SSLContext> sslContext) {
+    static ClusterApi of(
+            List<URI> nodeUris, Optional<String> token, Optional<SSLContext> sslContext) {
         return new ClusterApi(new ApiClient(nodeUris, token, sslContext));
     }
 

@@ -56,8 +56,9 @@ final class DiskActions {
     /**
      * Takes a snapshot and reverts to it. Each stage is recorded, so that the check for lost writes
      * can ignore the writes that the revert discards.
+     *
      * @return an action that records the end of the revert, or throws if the revert may still be in
-     * progress
+     *     progress
      */
     TargetCluster.Action revert(String vm) {
         if (!revertingVms.add(vm)) {

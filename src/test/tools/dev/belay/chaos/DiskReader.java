@@ -149,7 +149,9 @@ final class DiskReader {
     private boolean tryRead(Guest guest, String server) {
         var vm = guest.name();
         try {
-            var _ = guest.protocol().storedLineCount(guest.address()); // Fails until the guest responds.
+            var _ =
+                    guest.protocol()
+                            .storedLineCount(guest.address()); // Fails until the guest responds.
             recorder.record("disk", "file", "vm", vm, "from", server);
             guest.protocol()
                     .readLines(

@@ -125,7 +125,8 @@ final class DockerCluster implements TargetCluster {
             }
             var vmNames = List.of(ChaosVm.values()).stream().map(vm -> vm.vmName).toList();
             return new DockerCluster(
-                    compose, ExistingCluster.of(api, new Scope(vmNames, NODES, Optional.of(SHELL))));
+                    compose,
+                    ExistingCluster.of(api, new Scope(vmNames, NODES, Optional.of(SHELL))));
         } catch (RuntimeException e) {
             compose.run("down", "--volumes");
             throw e;

@@ -49,7 +49,8 @@ record DockerCompose(List<String> commandPrefix) {
     void run(String... args) {
         // Use a separate project name, so that cleanup cannot delete the volumes of the user's own
         // cluster.
-        var allArgs = new ArrayList<>(List.of("--project-name", "belay-chaos", "--file", COMPOSE_FILE));
+        var allArgs =
+                new ArrayList<>(List.of("--project-name", "belay-chaos", "--file", COMPOSE_FILE));
         allArgs.addAll(List.of(args));
         runWithoutProject(allArgs);
     }

@@ -26,6 +26,7 @@ final class ExistingCluster implements TargetCluster {
 
     /**
      * The VMs and servers that the user allows the test to disrupt.
+     *
      * @param shell runs scripts on the servers; if empty, only the API is used
      */
     record Scope(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
@@ -50,6 +51,7 @@ final class ExistingCluster implements TargetCluster {
 
     /**
      * Looks up the scope's VMs and servers.
+     *
      * @throws LabException if a name is unknown or a VM has no address
      */
     static ExistingCluster of(ClusterApi api, Scope scope) {

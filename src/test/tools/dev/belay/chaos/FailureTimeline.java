@@ -131,7 +131,8 @@ final class FailureTimeline {
                     matcher.group(1).equals("ahead")
                             ? LabCluster.CLOCK_JUMP
                             : LabCluster.CLOCK_JUMP.negated();
-            clockShiftsByFaultId.put(faultId, new ClockShift(matcher.group(2), offset, at, Instant.MAX));
+            clockShiftsByFaultId.put(
+                    faultId, new ClockShift(matcher.group(2), offset, at, Instant.MAX));
         } else if (event.equals("off")) {
             clockShiftsByFaultId.computeIfPresent(
                     faultId,
@@ -149,8 +150,7 @@ final class FailureTimeline {
                     continue;
                 }
                 var tokens = line.split(" ", 2);
-                var time =
-                        parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
+                var time = parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
                 at = time.orElse(at);
                 entries.add(
                         new Entry(

@@ -111,7 +111,9 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
                     case ANY_NODE -> Role.values()[random.nextInt(Role.values().length)];
                 };
         var trigger =
-                isFirstInRound ? Trigger.ANY : Trigger.values()[random.nextInt(Trigger.values().length)];
+                isFirstInRound
+                        ? Trigger.ANY
+                        : Trigger.values()[random.nextInt(Trigger.values().length)];
         var delay = isFirstInRound ? Duration.ZERO : randomDuration(MAX_DELAY);
         var duration =
                 combination
@@ -123,7 +125,8 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
                                                 .kind()
                                                 .maxDuration()
                                                 .minus(combination.kind().minDuration())));
-        return new ScheduledFault(combination.kind(), combination.vmIndex(), role, trigger, delay, duration);
+        return new ScheduledFault(
+                combination.kind(), combination.vmIndex(), role, trigger, delay, duration);
     }
 
     private Duration randomDuration(Duration max) {

@@ -20,8 +20,9 @@ final class InjectionFailedException extends RuntimeException {
 
     /**
      * Runs {@code action} and returns {@code undoAction}.
+     *
      * @throws InjectionFailedException if {@code action} fails. The caller must then run the
-     * exception's undo action.
+     *     exception's undo action.
      */
     static Action attemptWithUndo(Action action, Action undoAction) {
         try {

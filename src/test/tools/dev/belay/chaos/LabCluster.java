@@ -100,11 +100,13 @@ final class LabCluster implements TargetCluster {
     }
 
     private final Lab lab;
+
     /**
      * The previous release and this build, installed side by side. Present only when testing
      * updates.
      */
     private final Optional<Installations> installations;
+
     private final List<Guest> guests;
 
     private LabCluster(Lab lab, Optional<Installations> installations, List<Guest> guests) {

@@ -70,11 +70,12 @@ final class RecordingClient implements AutoCloseable {
 
     /**
      * Starts a client on its own thread.
+     *
      * @param name a unique name
      * @param location {@code outside}, or the server from whose network the client connects
      * @param timeout how long to wait for each reply
      * @param enterNetwork enters the network of {@code location}, and returns false if it is
-     * unavailable
+     *     unavailable
      */
     RecordingClient(
             HistoryRecorder recorder,

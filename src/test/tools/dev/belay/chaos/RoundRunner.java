@@ -77,7 +77,8 @@ final class RoundRunner {
      */
     void awaitStableProtection() {
         statusPoller.reset();
-        waiter.await(RECOVERY_TIMEOUT, () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD));
+        waiter.await(
+                RECOVERY_TIMEOUT, () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD));
     }
 
     /**
@@ -104,10 +105,12 @@ final class RoundRunner {
             // The cluster may legitimately reject a request.
             undo = e.undoAction();
             rejectedFaults.incrementAndGet();
-            recorder.record("chaos", "refused", "id", faultId, "text", String.valueOf(e.getMessage()));
+            recorder.record(
+                    "chaos", "refused", "id", faultId, "text", String.valueOf(e.getMessage()));
         } catch (LabException e) {
             rejectedFaults.incrementAndGet();
-            recorder.record("chaos", "refused", "id", faultId, "text", String.valueOf(e.getMessage()));
+            recorder.record(
+                    "chaos", "refused", "id", faultId, "text", String.valueOf(e.getMessage()));
         } finally {
             undoFault(undo, faultId);
         }
@@ -141,9 +144,19 @@ final class RoundRunner {
         progress.report("%s, %s (%s)".formatted(step.kind().label(), node, vm));
         if (FaultSchedule.targetsGuest(step.kind())) {
             recorder.record(
-                    "chaos", "begin", "id", faultId, "kind", step.kind().label(), "on", node, "vm", vm);
+                    "chaos",
+                    "begin",
+                    "id",
+                    faultId,
+                    "kind",
+                    step.kind().label(),
+                    "on",
+                    node,
+                    "vm",
+                    vm);
         } else if (step.kind() == FaultKind.CPU_LOAD || step.kind() == FaultKind.ADD_SERVER) {
-            recorder.record("chaos", "begin", "id", faultId, "kind", step.kind().label(), "about", vm);
+            recorder.record(
+                    "chaos", "begin", "id", faultId, "kind", step.kind().label(), "about", vm);
         } else {
             recorder.record(
                     "chaos",
@@ -192,7 +205,8 @@ final class RoundRunner {
                 attemptsLeft > 0;
                 attemptsLeft--) {
             if (waiter.await(
-                    POWER_ON_INTERVAL, () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD))) {
+                    POWER_ON_INTERVAL,
+                    () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD))) {
                 return true;
             }
             cluster.powerOnAllNodes();

@@ -44,6 +44,7 @@ interface TargetCluster extends AutoCloseable {
 
     /**
      * Sends a POST request to the cluster's API.
+     *
      * @throws LabException if the request is rejected or no node responds
      */
     JsonNode post(String path);
@@ -63,6 +64,7 @@ interface TargetCluster extends AutoCloseable {
     /**
      * Injects a fault, and returns the action that undoes it. This method does not handle the fault
      * kinds that are operator requests, such as maintenance.
+     *
      * @throws LabException if the fault cannot be injected now
      * @throws InjectionFailedException if the outcome is unknown
      */

@@ -100,7 +100,9 @@ final class VmStatusPoller implements AutoCloseable {
         return vms.stream()
                 .map(latestByVm::get)
                 .allMatch(status ->
-                        status != null && status.isProtected() && status.sinceNanos() < cutoffNanos);
+                        status != null
+                                && status.isProtected()
+                                && status.sinceNanos() < cutoffNanos);
     }
 
     @Override

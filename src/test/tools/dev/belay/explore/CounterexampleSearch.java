@@ -42,7 +42,8 @@ final class CounterexampleSearch {
             // agent. The cluster does so only if each of these servers also runs another VM, and
             // the remaining nodes form a quorum. The extra VMs and servers satisfy these two
             // conditions.
-            return WorldConfig.of(4, 3, level, disabledRules).withFenceAgentsAndSharedDisks(false, false);
+            return WorldConfig.of(4, 3, level, disabledRules)
+                    .withFenceAgentsAndSharedDisks(false, false);
         }
         return WorldConfig.of(2, 1, level, disabledRules)
                 .withFenceAgentsAndSharedDisks(true, disabledRules.contains(Rule.DISK_LOCK))

@@ -47,9 +47,10 @@ final class DiskCopyModel {
 
     /**
      * One server's copy of a disk.
+     *
      * @param guestView the contents that the guest sees
      * @param base the contents without the overlay. On a secondary, {@code base} is ahead of {@code
-     * guestView} during lockstep. After a takeover, {@code guestView} is ahead.
+     *     guestView} during lockstep. After a takeover, {@code guestView} is ahead.
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 
@@ -183,7 +184,8 @@ final class DiskCopyModel {
         copies[secondary][vm] =
                 new DiskCopy(
                         copy.guestView(),
-                        copy.base().withWrites(copyOn(primary, vm).guestView().unacknowledgedWrites()),
+                        copy.base()
+                                .withWrites(copyOn(primary, vm).guestView().unacknowledgedWrites()),
                         copy.marker());
     }
 
@@ -193,7 +195,9 @@ final class DiskCopyModel {
         int writes = copyOn(primary, vm).guestView().unacknowledgedWrites();
         copies[secondary][vm] =
                 new DiskCopy(
-                        copy.guestView().withWrites(writes), copy.base().withWrites(writes), copy.marker());
+                        copy.guestView().withWrites(writes),
+                        copy.base().withWrites(writes),
+                        copy.marker());
     }
 
     /**

@@ -25,7 +25,11 @@ final class EnabledPairSteps {
                 boolean writeMayStayUnacknowledged =
                         !server.hypervisor.isVisibleToClients(world, server.hypervisor.qemus.get(i))
                                 || server.hypervisor.qemus.get(i).role().isLockstepPrimary()
-                                || server.hypervisor.qemus.get(i).role().needsMirrorToAcknowledgeWrites();
+                                || server.hypervisor
+                                        .qemus
+                                        .get(i)
+                                        .role()
+                                        .needsMirrorToAcknowledgeWrites();
                 if (writeMayStayUnacknowledged) {
                     steps.add(Step.of(Verb.WRITE, server.index, i));
                 }

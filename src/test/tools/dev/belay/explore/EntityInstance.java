@@ -63,6 +63,7 @@ final class EntityInstance {
     /**
      * Normalizes a timer's suspicion ID, so that equivalent states compare equal. A server gets a
      * new suspicion ID each time it stops responding.
+     *
      * @return 1 for the current ID, -1 for an earlier ID, or 0 if the server is already fenced
      */
     private int normalizedSuspicionId(ServerAction.AwaitLeaseExpiry leaseWait) {

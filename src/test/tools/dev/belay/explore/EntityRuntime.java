@@ -288,6 +288,7 @@ final class EntityRuntime {
      *
      * <p>Each suspected failure has its own timer. If {@link Rule#SEPARATE_WAIT_PER_SUSPICION} is
      * disabled, the timer of an earlier suspicion can end the current wait.
+     *
      * @throws InvariantViolationException if the entity fences a server that has responded
      */
     void onTimer(EntityInstance entity, Object input) {
@@ -339,8 +340,9 @@ final class EntityRuntime {
 
     /**
      * Builds the input that reports the server as lost, and passes it to the handler.
+     *
      * @throws InvariantViolationException if the server is fenced although most servers are
-     * unreachable, which {@link Rule#NO_MASS_FENCING} forbids
+     *     unreachable, which {@link Rule#NO_MASS_FENCING} forbids
      */
     private void reportLoss(
             EntityInstance entity, ServerState.Live live, Consumer<ServerInput.Lost> handler) {
@@ -402,7 +404,8 @@ final class EntityRuntime {
         var name = config.vms().get(vm);
         switch (action) {
             case VmAction.Reserve(var server, var epoch, var memoryMiB) ->
-                    sendToServerEntity(entity, server, new ServerInput.Reserve(name, epoch, memoryMiB));
+                    sendToServerEntity(
+                            entity, server, new ServerInput.Reserve(name, epoch, memoryMiB));
             case VmAction.Release(var server, var upTo) ->
                     sendToServerEntity(entity, server, new ServerInput.Release(name, upTo));
             case VmAction.CheckIncarnation(var server, var incarnation) ->
@@ -540,12 +543,14 @@ final class EntityRuntime {
     private static ReplicaInput problemInput(QemuModel qemu, boolean isDiskFailure) {
         var replicaId = qemu.replicaId();
         if (!isDiskFailure) {
-            return new ReplicaInput.ProblemDetected(replicaId, new VmInput.GuestPanicked(replicaId));
+            return new ReplicaInput.ProblemDetected(
+                    replicaId, new VmInput.GuestPanicked(replicaId));
         }
         return new ReplicaInput.ProblemDetected(
                 replicaId,
                 qemu.role() instanceof QemuRole.BorrowingDisks(var diskLender, _)
-                        ? new VmInput.PeerLost(replicaId, diskLender, "a write did not reach its disk")
+                        ? new VmInput.PeerLost(
+                                replicaId, diskLender, "a write did not reach its disk")
                         : new VmInput.DiskFailed(replicaId, "root", "it is broken"));
     }
 

@@ -65,7 +65,8 @@ final class EntityStateKeys {
                                         java.time.Instant.EPOCH,
                                         Optional.empty(),
                                         List.of()));
-        return vm.withFailureHistory(new Vm.FailureHistory(vm.consecutiveFailures(), 0, failover, List.of()))
+        return vm.withFailureHistory(
+                        new Vm.FailureHistory(vm.consecutiveFailures(), 0, failover, List.of()))
                 .withDiskState(
                         vm.diskState().withDiskHistory(vm.diskHistory().withoutOrphanedDisks()))
                 .withProblem(Optional.empty());

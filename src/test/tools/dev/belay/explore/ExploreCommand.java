@@ -192,7 +192,9 @@ public final class ExploreCommand implements Callable<Integer> {
      */
     private int searchWithEachRuleDisabled() {
         for (var rule :
-                mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rulesIntroducedAt(level)) {
+                mirrored
+                        ? CounterexampleSearch.mirrorRules()
+                        : CounterexampleSearch.rulesIntroducedAt(level)) {
             var disabled = EnumSet.of(rule);
             var config =
                     mirrored

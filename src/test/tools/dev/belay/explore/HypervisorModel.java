@@ -273,7 +273,8 @@ final class HypervisorModel {
                 return;
             }
             if (!prepareDisk(world, replicaId, history)) {
-                reportStartFailure(world, replicaId, "its disk copy is incomplete or missing", true);
+                reportStartFailure(
+                        world, replicaId, "its disk copy is incomplete or missing", true);
                 return;
             }
             boolean leavesProcess = outcome == 2;

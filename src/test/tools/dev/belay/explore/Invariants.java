@@ -57,7 +57,8 @@ final class Invariants {
                         && !qemu.isSuspendedOrPaused()
                         && !qemu.role().hasNoGuest()
                         && !qemu.role().isPausedForMigration()) {
-                    diskWriter = requireUnique(diskWriter, qemu.replicaId(), "two writers of one disk");
+                    diskWriter =
+                            requireUnique(diskWriter, qemu.replicaId(), "two writers of one disk");
                 }
             }
         }
@@ -67,7 +68,8 @@ final class Invariants {
             throw new InvariantViolationException(
                     "no disk copy has all acknowledged writes: " + name);
         }
-        if (world.config.hasPairs() && world.journal.vmState(vmIndex) instanceof VmState.Present state) {
+        if (world.config.hasPairs()
+                && world.journal.vmState(vmIndex) instanceof VmState.Present state) {
             for (var server : state.vm().upToDateServers()) {
                 checkCopyIsComplete(world, world.config.serverIndex(server), vmIndex);
             }
@@ -81,9 +83,12 @@ final class Invariants {
      */
     private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vmIndex) {
         var mirror =
-                state instanceof VmState.Running running ? running.vm().mirror() : Optional.<ReplicaId>empty();
+                state instanceof VmState.Running running
+                        ? running.vm().mirror()
+                        : Optional.<ReplicaId>empty();
         if (mirror.isPresent()
-                && world.diskCopies.isStale(world.config.serverIndex(mirror.get().server()), vmIndex)) {
+                && world.diskCopies.isStale(
+                        world.config.serverIndex(mirror.get().server()), vmIndex)) {
             throw new InvariantViolationException(
                     "%s and its copy on %s: that lacks an acknowledged write"
                             .formatted(world.config.vms().get(vmIndex), mirror.get().server()));
@@ -98,14 +103,17 @@ final class Invariants {
         if (world.diskCopies.isIncomplete(serverIndex, vmIndex)) {
             throw new InvariantViolationException(
                     "the disk of %s on %s counts as one of the newest and is marked as half a copy"
-                            .formatted(world.config.vms().get(vmIndex), world.servers[serverIndex].name()));
+                            .formatted(
+                                    world.config.vms().get(vmIndex),
+                                    world.servers[serverIndex].name()));
         }
     }
 
     private static ReplicaId requireUnique(
             @Nullable ReplicaId alreadyFound, ReplicaId candidate, String violation) {
         if (alreadyFound != null) {
-            throw new InvariantViolationException(violation + ": " + alreadyFound + " and " + candidate);
+            throw new InvariantViolationException(
+                    violation + ": " + alreadyFound + " and " + candidate);
         }
         return candidate;
     }
@@ -191,7 +199,9 @@ final class Invariants {
             ReplicaIds.secondary(state).ifPresent(replicaIds::add);
             for (var server : world.servers) {
                 boolean isExpected =
-                        replicaIds.stream().anyMatch(replicaId -> replicaId.server().value().equals(server.name()));
+                        replicaIds.stream()
+                                .anyMatch(replicaId ->
+                                        replicaId.server().value().equals(server.name()));
                 boolean isRunning =
                         server.hypervisor.qemus.stream()
                                 .anyMatch(qemu -> qemu.replicaId().vm().equals(name));

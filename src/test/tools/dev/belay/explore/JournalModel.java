@@ -125,7 +125,9 @@ final class JournalModel {
     }
 
     int sequenceNr(EntityId entityId) {
-        return entityId.isVm() ? vmSequenceNrs[entityId.index()] : serverSequenceNrs[entityId.index()];
+        return entityId.isVm()
+                ? vmSequenceNrs[entityId.index()]
+                : serverSequenceNrs[entityId.index()];
     }
 
     Incarnation latestIncarnation(int serverIndex) {
@@ -138,7 +140,8 @@ final class JournalModel {
     }
 
     boolean isSuspect(int serverIndex, Incarnation incarnation) {
-        return isCurrent(serverIndex, incarnation) && incarnation.equals(suspectIncarnations[serverIndex]);
+        return isCurrent(serverIndex, incarnation)
+                && incarnation.equals(suspectIncarnations[serverIndex]);
     }
 
     /** Returns whether this incarnation may renew its lease and be assigned VMs. */
@@ -191,7 +194,8 @@ final class JournalModel {
      * @throws InvariantViolationException if a stored event violates an invariant
      */
     @Nullable String append(EntityId entityId, int expectedSequenceNr, List<Object> events) {
-        if (expectedSequenceNr != sequenceNr(entityId) && config.isEnabled(Rule.UNIQUE_SEQUENCE_NUMBERS)) {
+        if (expectedSequenceNr != sequenceNr(entityId)
+                && config.isEnabled(Rule.UNIQUE_SEQUENCE_NUMBERS)) {
             return "sequence number conflict";
         }
         for (var event : events) {

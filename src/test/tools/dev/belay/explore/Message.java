@@ -34,7 +34,8 @@ sealed interface Message {
             implements Message {}
 
     /** A journal append that may be committed even though its writer has timed out. */
-    record LateAppend(EntityId entityId, int expectedSequenceNr, List<Object> events) implements Message {}
+    record LateAppend(EntityId entityId, int expectedSequenceNr, List<Object> events)
+            implements Message {}
 
     record EntityId(boolean isVm, int index) {}
 

@@ -27,7 +27,8 @@ final class MirrorModel {
         var mirrorServer = world.servers[world.config.serverIndex(mirrorOf(qemu).server())];
         boolean isLinkOpen =
                 !(qemu.role() instanceof QemuRole.Mirrored(_, var mirrorLost) && mirrorLost)
-                        && !(qemu.role() instanceof QemuRole.BorrowingDisks(_, var borrowedDisksLost)
+                        && !(qemu.role()
+                                        instanceof QemuRole.BorrowingDisks(_, var borrowedDisksLost)
                                 && borrowedDisksLost);
         return isLinkOpen && world.areServersConnected(localServer.index, mirrorServer.index)
                 ? mirrorServer
@@ -62,7 +63,10 @@ final class MirrorModel {
                     && !other.role().hasNoGuest()
                     && !other.role().isPausedForMigration()) {
                 throw new InvariantViolationException(
-                        "two writers of one disk: " + qemu.replicaId() + " and " + other.replicaId());
+                        "two writers of one disk: "
+                                + qemu.replicaId()
+                                + " and "
+                                + other.replicaId());
             }
         }
     }
@@ -92,6 +96,7 @@ final class MirrorModel {
     /**
      * Models a failed write to the mirror, and returns whether the mirror was reported as lost.
      * Unlike a heartbeat timeout, a failed write leaves the connection to the mirror open.
+     *
      * @param spuriousFailure whether to report a loss even if the mirror is reachable
      */
     boolean reportMirrorLossIfUnreachable(QemuModel qemu, boolean spuriousFailure) {

@@ -108,7 +108,8 @@ final class NodeSteps {
      * margin.
      */
     private boolean driftClock(int node, int ticks) {
-        if (world.ticksSinceClockDrift[node] < world.config.minDriftIntervalTicks() || Math.abs(ticks) != 1) {
+        if (world.ticksSinceClockDrift[node] < world.config.minDriftIntervalTicks()
+                || Math.abs(ticks) != 1) {
             return false;
         }
         world.ticksSinceClockDrift[node] = 0;
@@ -180,7 +181,8 @@ final class NodeSteps {
                 yield !qemu.role().isLockstepSecondary();
             }
             case PANIC, FAIL_DISK -> {
-                entityRuntime.reportDiskFailureOrPanic(server, qemu, step.verb() == Step.Verb.FAIL_DISK);
+                entityRuntime.reportDiskFailureOrPanic(
+                        server, qemu, step.verb() == Step.Verb.FAIL_DISK);
                 yield true;
             }
             default -> throw new IllegalArgumentException(step.toString());

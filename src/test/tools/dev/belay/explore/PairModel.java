@@ -156,7 +156,8 @@ final class PairModel {
                 && !new MirrorModel(world, localServer).replicateWrites(qemu)) {
             return;
         }
-        boolean bypassesBuffer = qemu.role().isLockstepPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
+        boolean bypassesBuffer =
+                qemu.role().isLockstepPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
         boolean isVisibleToClients = localServer.hypervisor.isVisibleToClients(world, qemu);
         if (!isVisibleToClients
                 && !(bypassesBuffer
@@ -306,7 +307,9 @@ final class PairModel {
             boolean hasSyncStarted = work.started() || qemu.role().peer().isPresent();
             failSync(
                     work,
-                    hasSyncStarted ? null : qemu.withRole(new QemuRole.SyncSource(work.secondary())),
+                    hasSyncStarted
+                            ? null
+                            : qemu.withRole(new QemuRole.SyncSource(work.secondary())),
                     false);
         } else if (outcome == 1) {
             failSync(work, asStandalone(qemu), true);
@@ -432,6 +435,7 @@ final class PairModel {
 
     /**
      * Reports a failed sync.
+     *
      * @param updated the replica's new state, or null to leave it unchanged
      */
     private void failSync(PendingWork.Sync work, @Nullable QemuModel updated, boolean rolledBack) {
@@ -467,7 +471,9 @@ final class PairModel {
     }
 
     private void borrowMirrorDisks(QemuModel qemu) {
-        updateQemu(qemu.withRole(new QemuRole.BorrowingDisks(qemu.role().peer().orElseThrow(), false)));
+        updateQemu(
+                qemu.withRole(
+                        new QemuRole.BorrowingDisks(qemu.role().peer().orElseThrow(), false)));
     }
 
     /**
@@ -561,8 +567,10 @@ final class PairModel {
         if (qemu.role() instanceof QemuRole.UnconfirmedSecondary) {
             return detectLockstep(qemu.replicaId());
         }
-        if (qemu.role() instanceof QemuRole.Mirrored || qemu.role() instanceof QemuRole.BorrowingDisks) {
-            return new MirrorModel(world, localServer).reportMirrorLossIfUnreachable(qemu, spuriousFailure);
+        if (qemu.role() instanceof QemuRole.Mirrored
+                || qemu.role() instanceof QemuRole.BorrowingDisks) {
+            return new MirrorModel(world, localServer)
+                    .reportMirrorLossIfUnreachable(qemu, spuriousFailure);
         }
         if (!qemu.role().isLockstepConfirmed() || localServer.hasProblem(qemu.replicaId())) {
             return false;

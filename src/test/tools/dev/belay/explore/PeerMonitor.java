@@ -11,13 +11,16 @@ import java.util.Optional;
  *
  * <p>A replica can extend its own watchdog deadline by asking the peer to confirm that lockstep is
  * intact.
+ *
  * @param detector empty on a secondary until the first heartbeat arrives, because the primary may
- * not be in lockstep yet
+ *     not be in lockstep yet
  * @param extensionRequestedAt the tick at which the replica asked for an extension, or empty if no
- * reply is outstanding
+ *     reply is outstanding
  */
 record PeerMonitor(
-        ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> extensionRequestedAt) {
+        ActivePair pair,
+        Optional<PeerSilenceDetector> detector,
+        Optional<Integer> extensionRequestedAt) {
     private static final Duration TIMEOUT = Duration.ofSeconds(WorldConfig.HEARTBEAT_TIMEOUT_TICKS);
 
     record CheckResult(PeerMonitor next, boolean becameSilent) {}
@@ -54,7 +57,9 @@ record PeerMonitor(
             return new CheckResult(
                     withDetector(
                             detector.map(current ->
-                                            current.onHeartbeat(now).check(now, TIMEOUT).updatedDetector())
+                                            current.onHeartbeat(now)
+                                                    .check(now, TIMEOUT)
+                                                    .updatedDetector())
                                     .orElseGet(() -> PeerSilenceDetector.startingAt(now))),
                     false);
         }
@@ -86,7 +91,8 @@ record PeerMonitor(
                                 elapsed(tick, current.lastHeartbeatAt()),
                                 elapsed(tick, current.lastCheckAt()),
                                 current.hasReportedSilence())),
-                extensionRequestedAt.map(requestedAt -> Math.max(0, requestedAt + leaseTicks - tick)));
+                extensionRequestedAt.map(
+                        requestedAt -> Math.max(0, requestedAt + leaseTicks - tick)));
     }
 
     private static Duration elapsed(int tick, Duration since) {

@@ -7,8 +7,9 @@ import io.soabase.recordbuilder.core.RecordBuilder;
  * Models one replica together with its watchdog. A replica is a VM's process on one server: QEMU,
  * or the storage daemon of a disk mirror. The watchdog is its parent process, and pauses or kills
  * it when the server's lease expires.
+ *
  * @param starting whether the replica has not finished starting, in which case a node restart kills
- * it
+ *     it
  * @param suspended whether an injected SIGSTOP has suspended the replica
  * @param paused whether the watchdog has paused the replica
  * @param watchdog the watchdog's state. A stopped watchdog neither fires nor receives lease grants.
@@ -16,7 +17,7 @@ import io.soabase.recordbuilder.core.RecordBuilder;
  * @param outputOpenUntil the tick until which the packet filter passes guest output
  * @param outputBlocked whether output is blocked regardless of the lease
  * @param lockstepCommitted whether the server has learned that the start of lockstep is in the
- * cluster log
+ *     cluster log
  */
 @RecordBuilder
 record QemuModel(
@@ -145,8 +146,9 @@ record QemuModel(
 
     /**
      * Applies an injected SIGCONT.
+     *
      * @param staysPaused false to simulate a bug in which the signal also resumes a replica that
-     * the watchdog has paused
+     *     the watchdog has paused
      */
     QemuModel afterSigcont(boolean staysPaused) {
         return paused && !staysPaused

@@ -39,14 +39,16 @@ sealed interface QemuRole {
     /**
      * A guest whose disk is mirrored. A write is acknowledged only after the mirror has received
      * it.
+     *
      * @param disconnected whether the connection to the mirror is permanently closed, so that
-     * writes hang
+     *     writes hang
      */
     record Mirrored(ReplicaId secondary, boolean disconnected) implements QemuRole {}
 
     /**
      * A guest that has abandoned its local disks and borrows the mirror's disks instead, over the
      * network.
+     *
      * @param diskLender the mirror
      * @param disconnected whether the connection to the mirror is permanently closed
      */
@@ -160,8 +162,10 @@ sealed interface QemuRole {
             case TakingOver(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
             case UnconfirmedMirrored(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case Mirrored(var secondary, _) -> new ReplicaState.Syncing(secondary, false);
-            case BorrowingDisks(var diskLender, _) -> new ReplicaState.BorrowingDisks(diskLender, 0, false);
-            case MigratedToDiskLender(var diskLender) -> new ReplicaState.BorrowingDisks(diskLender, 0, false);
+            case BorrowingDisks(var diskLender, _) ->
+                    new ReplicaState.BorrowingDisks(diskLender, 0, false);
+            case MigratedToDiskLender(var diskLender) ->
+                    new ReplicaState.BorrowingDisks(diskLender, 0, false);
             case MirrorAwaitingGuest(var primary) ->
                     new ReplicaState.Secondary(primary, Optional.empty());
             case Mirror(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());

@@ -11,6 +11,7 @@ import java.util.random.RandomGenerator;
 final class RandomPairSteps {
     private final World world;
     private final RandomGenerator random;
+
     /** A possible fault is injected with probability 1 / faultRarity. */
     private final int faultRarity;
 

@@ -39,8 +39,10 @@ import java.util.Set;
  */
 final class ServerModel {
     final int index;
+
     /** Lists the enabled safety rules. Tests disable a {@code Rule} to show that it is needed. */
     final WorldConfig config;
+
     final HypervisorModel hypervisor;
     boolean poweredOn = true;
     int bootCount = 1;
@@ -76,6 +78,7 @@ final class ServerModel {
     private boolean savedCleanedUp;
     private int savedBootCount = 1;
     private int savedLeaseTicks;
+
     /**
      * For each VM, the epoch (replica number) up to which this server refuses to start replicas.
      */
@@ -361,8 +364,9 @@ final class ServerModel {
 
     /**
      * Checks for the heartbeat of the VM's peer, and returns false if no check is possible.
+     *
      * @param heartbeatFault 1 if the heartbeat is lost, 2 if the peer's deadline extension is
-     * delayed, otherwise 0
+     *     delayed, otherwise 0
      */
     boolean checkPeer(World world, VmName vm, int heartbeatFault) {
         var monitor = peerMonitors.get(vm);
@@ -384,7 +388,8 @@ final class ServerModel {
                 && !check.next().hasReportedSilence()
                 && peerServer.canVouch(pair.peer(), pair.local())) {
             if (heartbeatFault == 2) {
-                peerMonitors.put(vm, check.next().withExtensionRequestedAt(Optional.of(clock(world))));
+                peerMonitors.put(
+                        vm, check.next().withExtensionRequestedAt(Optional.of(clock(world))));
             } else {
                 peerMonitors.put(vm, check.next().withExtensionRequestedAt(Optional.empty()));
                 onVouchedByPeer(vm, clock(world));
@@ -429,7 +434,8 @@ final class ServerModel {
 
     private void execute(World world, VmName vm, ReplicaState state, ReplicaCommand command) {
         switch (command) {
-            case ReplicaCommand.PersistEpochFloor(var epochFloor) -> epochFloors.put(vm, epochFloor);
+            case ReplicaCommand.PersistEpochFloor(var epochFloor) ->
+                    epochFloors.put(vm, epochFloor);
             case ReplicaCommand.Launch(var replicaId, _, var history) ->
                     pendingWork.add(new PendingWork.Launch(replicaId, history));
             case ReplicaCommand.Terminate(var replicaId, _) -> {

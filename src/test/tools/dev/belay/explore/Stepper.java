@@ -160,7 +160,8 @@ final class Stepper {
         }
     }
 
-    private boolean deliver(int id, AppendOutcome outcome, int instanceIndex, boolean keepDuplicate) {
+    private boolean deliver(
+            int id, AppendOutcome outcome, int instanceIndex, boolean keepDuplicate) {
         var envelope = world.findEnvelope(id);
         if (envelope == null || !world.isDeliverable(envelope)) {
             return false;
@@ -168,7 +169,8 @@ final class Stepper {
         var message = envelope.message();
         var entity =
                 switch (message) {
-                    case Message.ToVm to -> world.entityInstance(new EntityId(true, to.vm()), instanceIndex);
+                    case Message.ToVm to ->
+                            world.entityInstance(new EntityId(true, to.vm()), instanceIndex);
                     case Message.ToServer to ->
                             world.entityInstance(new EntityId(false, to.server()), instanceIndex);
                     case Message.ToNode _,
@@ -300,7 +302,8 @@ final class Stepper {
                 world.cachedIncarnations = world.journal.currentIncarnations();
                 yield !world.config.isEnabled(Rule.GRANT_FROM_CURRENT_STATE);
             }
-            case COMPLETE_OPERATION -> completeOperation(world.servers[step.a()], step.b(), step.c());
+            case COMPLETE_OPERATION ->
+                    completeOperation(world.servers[step.a()], step.b(), step.c());
             case REPORT_UNREACHABLE -> reportUnreachable(step);
             case REPORT_REACHABLE -> reportReachable(step);
             case COMPLETE_FENCE_CALL -> completeFenceAgentCall(step.a(), step.b());

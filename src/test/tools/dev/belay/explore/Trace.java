@@ -10,10 +10,12 @@ import java.util.function.Consumer;
  * A replayable simulation run. Its text form is a configuration header followed by the steps, all
  * separated by semicolons or newlines. A step is a verb with up to three numeric arguments, which
  * {@link Step.Verb} explains. Node 0 is the witness, so server {@code i} is node {@code i + 1}.
+ *
  * @param checksLiveness whether every VM must be in its desired state after the last step
  */
 record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
     private static final String HEADER_KEYWORD = "world";
+
     /** Fragments of violation messages. Each fragment identifies one invariant. */
     private static final List<String> VIOLATION_KINDS =
             List.of(
@@ -178,7 +180,9 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                     CHECK_HEARTBEAT,
                     CHECK_REPLICATION,
                     WRITE ->
-                    "   # " + world.nodeName(step.a() + 1) + describeCompletedOperation(world, step);
+                    "   # "
+                            + world.nodeName(step.a() + 1)
+                            + describeCompletedOperation(world, step);
             case CRASH, START, FREEZE, THAW, DISCONNECT, RECONNECT, DRIFT_CLOCK, PARTITION ->
                     "   # " + world.nodeName(step.a());
             case REPORT_MEMORY_HEALTH ->

@@ -113,7 +113,8 @@ final class TraceFormat {
     }
 
     private static String describePlacement(Optional<ReplicaId> replicaId) {
-        return replicaId.map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation())
+        return replicaId
+                .map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation())
                 .orElse("");
     }
 
@@ -135,8 +136,10 @@ final class TraceFormat {
             case ReplicaState.Syncing(var secondary, _) -> " raises " + secondary.epoch();
             case ReplicaState.Primary(var secondary) -> " leads " + secondary.epoch();
             case ReplicaState.Secondary(var primary, _) -> " follows " + primary.epoch();
-            case ReplicaState.BorrowingDisks(var diskLender, _, _) -> " borrows from " + diskLender.epoch();
-            case ReplicaState.MigratingToDiskLender(var diskLender, _) -> " goes to " + diskLender.epoch();
+            case ReplicaState.BorrowingDisks(var diskLender, _, _) ->
+                    " borrows from " + diskLender.epoch();
+            case ReplicaState.MigratingToDiskLender(var diskLender, _) ->
+                    " goes to " + diskLender.epoch();
             case ReplicaState.GoingSolo(var loser, _, _) -> " leaves " + loser.epoch();
         };
     }

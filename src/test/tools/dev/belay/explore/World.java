@@ -57,8 +57,9 @@ final class World {
 
     /**
      * A pending call to a fence agent, which powers off a server.
+     *
      * @param confirmedEarly whether the server was reported as off while it still had power. That
-     * can happen only if {@link Rule#VERIFY_POWER_OFF} is disabled.
+     *     can happen only if {@link Rule#VERIFY_POWER_OFF} is disabled.
      */
     record FenceAgentCall(int server, Incarnation incarnation, boolean confirmedEarly) {}
 
@@ -115,6 +116,7 @@ final class World {
 
     /** The global time, in ticks. Each node also has its own clock, which may drift. */
     int now;
+
     int maxMessages = MAX_MESSAGES;
 
     /** How many more faults a search may inject. */
@@ -307,9 +309,11 @@ final class World {
             case Message.ToVm(var vm, _) ->
                     isEntityReachable(entityInstance(new EntityId(true, vm), 0), envelope.from());
             case Message.ToServer(var server, _) ->
-                    isEntityReachable(entityInstance(new EntityId(false, server), 0), envelope.from());
+                    isEntityReachable(
+                            entityInstance(new EntityId(false, server), 0), envelope.from());
             case Message.ToNode(var server, _) -> isNodeReachable(server + 1, envelope.from());
-            case Message.CommandToNode(var server, _) -> isNodeReachable(server + 1, envelope.from());
+            case Message.CommandToNode(var server, _) ->
+                    isNodeReachable(server + 1, envelope.from());
             case Message.Admission(var server, _) -> isNodeReachable(server + 1, envelope.from());
             case Message.LeaseReply reply ->
                     isRunning(reply.server() + 1) && !inboundCut[reply.server() + 1];
@@ -318,7 +322,9 @@ final class World {
     }
 
     private boolean isNodeReachable(int node, int from) {
-        return isRunning(node) && !areNodesSeparated(from, node) && (!inboundCut[node] || from == node);
+        return isRunning(node)
+                && !areNodesSeparated(from, node)
+                && (!inboundCut[node] || from == node);
     }
 
     private boolean isEntityReachable(@Nullable EntityInstance entity, int from) {

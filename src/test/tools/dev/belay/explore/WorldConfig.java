@@ -26,8 +26,8 @@ import java.util.Set;
  * @param level the VMs' protection level; SYSTEM (lockstep) implies a mirrored disk
  * @param mirrored whether VMs without lockstep also have a mirrored disk
  * @param allowsMaintenance whether servers may enter maintenance or become unhealthy
- * @param allowsOperatorChanges whether an operator may change the lease duration and disable automatic
- *     failover
+ * @param allowsOperatorChanges whether an operator may change the lease duration and disable
+ *     automatic failover
  */
 @RecordBuilder
 public record WorldConfig(

@@ -31,7 +31,8 @@ final class WorldKeys {
             nodeStates.add(world.outboundCut[i]);
             nodeStates.add(world.inboundCut[i]);
             nodeStates.add(world.partitions[i]);
-            nodeStates.add(Math.min(world.ticksSinceClockDrift[i], world.config.minDriftIntervalTicks()));
+            nodeStates.add(
+                    Math.min(world.ticksSinceClockDrift[i], world.config.minDriftIntervalTicks()));
         }
         parts.add(nodeStates);
         if (world.config.hasPairs()) {

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param requests the client requests, in the order sent
  * @param samples each VM's reported status, in chronological order
- * @param diskDumps the final contents of each disk copy, keyed by line number; partly read copies are
- *     omitted
+ * @param diskDumps the final contents of each disk copy, keyed by line number; partly read copies
+ *     are omitted
  * @param initialLineCounts the number of lines on each VM's disk before the run
  * @param unprobedVms the VMs for which no ARP probes could be sent
  * @param stalls the periods in which the machine that ran the test was unresponsive
@@ -141,19 +141,20 @@ record ChaosHistory(
 
         /**
          * Applies one entry of the history file. The events are:
+         *
          * <ul>
-         * <li>"ask": a request was sent.
-         * <li>"got": a reply arrived.
-         * <li>"lost": a connection was lost.
-         * <li>"begin": a fault was injected.
-         * <li>"off": a fault was repaired.
-         * <li>"claim": a VM's status was reported.
-         * <li>"wait": the test host stalled.
-         * <li>"who-has": an ARP probe was sent.
-         * <li>"is-at": an ARP reply arrived.
-         * <li>"blind": no ARP probes could be sent.
-         * <li>"had": a disk's initial line count.
-         * <li>"file", "line", "whole": the start, one line and the end of a disk dump.
+         *   <li>"ask": a request was sent.
+         *   <li>"got": a reply arrived.
+         *   <li>"lost": a connection was lost.
+         *   <li>"begin": a fault was injected.
+         *   <li>"off": a fault was repaired.
+         *   <li>"claim": a VM's status was reported.
+         *   <li>"wait": the test host stalled.
+         *   <li>"who-has": an ARP probe was sent.
+         *   <li>"is-at": an ARP reply arrived.
+         *   <li>"blind": no ARP probes could be sent.
+         *   <li>"had": a disk's initial line count.
+         *   <li>"file", "line", "whole": the start, one line and the end of a disk dump.
          * </ul>
          */
         void accept(HistoryLine entry) {
@@ -173,7 +174,8 @@ record ChaosHistory(
                                     entry.at(), entry.optionalField("text").orElse(""));
                     requests.compute(
                             requestKey(entry),
-                            (_, request) -> requireRequest(entry, request).withConnectionLoss(loss));
+                            (_, request) ->
+                                    requireRequest(entry, request).withConnectionLoss(loss));
                 }
                 case "begin" ->
                         faults.put(
@@ -227,7 +229,9 @@ record ChaosHistory(
                                 .ifPresent(probe -> probe.replyTimes().add(entry.at()));
                 case "wait" ->
                         stalls.add(
-                                new Span(entry.at() - entry.longField("ms") * 1_000_000, entry.at()));
+                                new Span(
+                                        entry.at() - entry.longField("ms") * 1_000_000,
+                                        entry.at()));
                 default -> {
                     // Other events are informational.
                 }

@@ -10,8 +10,9 @@ import java.util.TreeMap;
 
 /**
  * Summarizes the fault coverage and the client downtime of a chaos test run.
+ *
  * @param downtimes the sorted downtimes in milliseconds, by protection level. A downtime is the
- * longest gap between a VM's replies during one fault and the recovery from that fault.
+ *     longest gap between a VM's replies during one fault and the recovery from that fault.
  */
 record ChaosReport(
         CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
@@ -34,7 +35,8 @@ record ChaosReport(
             var level = levelOf(history, vm);
             var replyTimes = replyTimes(history, vm);
             for (var fault : history.faults()) {
-                if (fault.repairedAt() != RecordedFault.NEVER && !fault.directlyAffectedVms().contains(vm)) {
+                if (fault.repairedAt() != RecordedFault.NEVER
+                        && !fault.directlyAffectedVms().contains(vm)) {
                     downtimes
                             .computeIfAbsent(level, _ -> new ArrayList<>())
                             .add(

@@ -4,8 +4,9 @@ import java.util.Optional;
 
 /**
  * A request from a test client to a guest, and the request's outcome.
+ *
  * @param network {@link #EXTERNAL_NETWORK}, or a server's name if the client ran on that server's
- * own network
+ *     own network
  */
 record ClientRequest(
         String vm,

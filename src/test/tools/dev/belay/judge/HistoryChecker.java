@@ -78,7 +78,8 @@ public final class HistoryChecker {
                 .map(ClientRequest::vm)
                 .distinct()
                 .filter(vm ->
-                        history.diskDumps().keySet().stream().noneMatch(copy -> copy.vm().equals(vm)))
+                        history.diskDumps().keySet().stream()
+                                .noneMatch(copy -> copy.vm().equals(vm)))
                 .map(vm -> "the disk of " + vm + " was not read at the end")
                 .forEach(inconclusiveReasons::add);
         for (var vm : history.vms()) {

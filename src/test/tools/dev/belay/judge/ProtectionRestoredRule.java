@@ -60,7 +60,8 @@ final class ProtectionRestoredRule implements HistoryRule {
                                                     MIN_STABLE_TIME.toSeconds(),
                                                     Duration.ofNanos(period.timeoutNanos())
                                                             .toSeconds(),
-                                                    String.join(", ", period.precedingFaultKinds()))));
+                                                    String.join(
+                                                            ", ", period.precedingFaultKinds()))));
                 }
             }
         }
@@ -84,7 +85,8 @@ final class ProtectionRestoredRule implements HistoryRule {
             long nextFaultAt = fault.map(RecordedFault::injectedAt).orElse(history.endedAt());
             if (!faultKinds.isEmpty() && nextFaultAt > repairedAt) {
                 periods.add(
-                        new FaultFreePeriod(new Span(repairedAt, nextFaultAt), List.copyOf(faultKinds)));
+                        new FaultFreePeriod(
+                                new Span(repairedAt, nextFaultAt), List.copyOf(faultKinds)));
                 faultKinds.clear();
             }
             if (fault.isPresent()) {

@@ -4,6 +4,7 @@ import java.util.List;
 
 /**
  * A fault or operator command that a chaos test applied to the cluster.
+ *
  * @param nodes the affected nodes
  * @param directlyAffectedVms the VMs to which the fault or command was applied directly
  * @param targetVm the VM whose resilience this fault was meant to test, or "" if none
@@ -30,11 +31,13 @@ record RecordedFault(
     }
 
     RecordedFault withRepairTime(long at) {
-        return new RecordedFault(kind, nodes, directlyAffectedVms, targetVm, injectedAt, at, refused);
+        return new RecordedFault(
+                kind, nodes, directlyAffectedVms, targetVm, injectedAt, at, refused);
     }
 
     RecordedFault asRefused() {
-        return new RecordedFault(kind, nodes, directlyAffectedVms, targetVm, injectedAt, repairedAt, true);
+        return new RecordedFault(
+                kind, nodes, directlyAffectedVms, targetVm, injectedAt, repairedAt, true);
     }
 
     boolean overlaps(long begin, long end) {

@@ -6,9 +6,9 @@ import java.util.Map;
  * The timeline of taking a VM snapshot and then trying to revert to it. A revert is expected to
  * discard the writes since the snapshot.
  *
- * @param stageTimes the time at which each stage was reached. The snapshot's stages are {@code saving}
- *     and {@code saved}. The revert's stages are {@code requested}, {@code accepted} and {@code
- *     over} (finished).
+ * @param stageTimes the time at which each stage was reached. The snapshot's stages are {@code
+ *     saving} and {@code saved}. The revert's stages are {@code requested}, {@code accepted} and
+ *     {@code over} (finished).
  */
 record RecordedRevert(String vm, Map<String, Long> stageTimes) {
     /**

@@ -65,7 +65,8 @@ public record LibvirtServer(Lab lab, String name) {
                 .subList(nodeCommand.indexOf(HOST_SETUP_SCRIPT) + 1, nodeCommand.indexOf("node"))
                 .stream()
                 .map(Tool::shellQuote)
-                .collect(Collectors.joining(" ", "BELAY_API=" + lab.apiUri(name) + " ", " " + args));
+                .collect(
+                        Collectors.joining(" ", "BELAY_API=" + lab.apiUri(name) + " ", " " + args));
     }
 
     /** Defines a test VM and creates its qcow2 disk. Returns the VM's IP address. */

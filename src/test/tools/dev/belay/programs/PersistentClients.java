@@ -23,7 +23,10 @@ public final class PersistentClients implements AutoCloseable {
 
     /** The combined results of all web clients or all database clients. */
     public record Statistics(
-            long replyCount, Duration longestWait, long wrongReplyCount, List<String> disconnectReasons) {
+            long replyCount,
+            Duration longestWait,
+            long wrongReplyCount,
+            List<String> disconnectReasons) {
         private static Statistics of(List<SteadyClient.Stats> perClient) {
             return new Statistics(
                     perClient.stream().mapToLong(SteadyClient.Stats::replyCount).sum(),

@@ -38,10 +38,7 @@ public final class AdminActor {
     public sealed interface Command {}
 
     public record ToVm(
-            VmName vm,
-            VmInput.Request input,
-            AuditRecord audit,
-            ActorRef<Reply<VmState>> replyTo)
+            VmName vm, VmInput.Request input, AuditRecord audit, ActorRef<Reply<VmState>> replyTo)
             implements Command {}
 
     public record GetVmState(VmName vm, ActorRef<VmEntity.CurrentState> replyTo)

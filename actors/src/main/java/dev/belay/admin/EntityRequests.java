@@ -30,17 +30,16 @@ public interface EntityRequests {
 
     CompletionStage<VmLookup> lookUp(VmName vm);
 
-    CompletionStage<Reply<VmState>> request(
-            VmName vm, VmInput.Request request, AuditRecord audit);
+    CompletionStage<Reply<VmState>> request(VmName vm, VmInput.Request request, AuditRecord audit);
 
     CompletionStage<Reply<NodeInfo>> request(
             ServerName server, ServerInput.Request request, AuditRecord audit);
 
-    CompletionStage<Reply<ClusterState>> request(
-            ClusterInput.Request request, AuditRecord audit);
+    CompletionStage<Reply<ClusterState>> request(ClusterInput.Request request, AuditRecord audit);
 
     /**
      * Sends a request to an entity that holds cluster-wide state.
+     *
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     <I, S> CompletionStage<Reply<S>> request(

@@ -18,7 +18,8 @@ import java.util.Optional;
  *     never admitted
  * @param clockAhead how far the node's clock is ahead of the local clock (negative if behind);
  *     empty if negligible or unknown
- * @param allowsAnonymousAccess whether the node's API accepts requests without a token; empty if unknown
+ * @param allowsAnonymousAccess whether the node's API accepts requests without a token; empty if
+ *     unknown
  * @param cutOffFrom the peers to which the node's direct link is down in at least one direction.
  *     Other nodes still reach both the node and these peers
  * @param fenceAgentError the reason why the node's fence agent would fail if the local node called

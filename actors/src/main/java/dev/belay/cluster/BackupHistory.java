@@ -77,7 +77,8 @@ public final class BackupHistory {
                             .ifPresent(directory -> recordScheduledBackup(vm, directory));
             case BackupPlanEvent.BackupStored(_, _, var backup) ->
                     latestBackupsByTarget
-                            .computeIfAbsent(targetOf(backup.directory()), _ -> new LinkedHashMap<>())
+                            .computeIfAbsent(
+                                    targetOf(backup.directory()), _ -> new LinkedHashMap<>())
                             .putLast(backup.server(), backup);
             default -> {}
         }
@@ -111,7 +112,9 @@ public final class BackupHistory {
     }
 
     public boolean hasBackup(VmName vm) {
-        return owners.findByName(vm).filter(owner -> !owner.targetDirectories().isEmpty()).isPresent();
+        return owners.findByName(vm)
+                .filter(owner -> !owner.targetDirectories().isEmpty())
+                .isPresent();
     }
 
     private void recordScheduledBackup(VmName vm, String directory) {

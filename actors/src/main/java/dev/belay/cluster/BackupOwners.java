@@ -59,7 +59,9 @@ public final class BackupOwners {
         var restoredBackupName = BackupSources.restoredFrom(spec).map(BackupOwners::baseName);
         var domain = spec.adopted().map(AdoptedDomain::uuid);
         for (var predecessor : vmsNamed(spec.name())) {
-            if (restoredBackupName.filter(predecessor.ownerState.diskNamesByBackup::containsKey).isPresent()
+            if (restoredBackupName
+                            .filter(predecessor.ownerState.diskNamesByBackup::containsKey)
+                            .isPresent()
                     || (domain.isPresent()
                             && domain.equals(
                                     predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
@@ -104,7 +106,8 @@ public final class BackupOwners {
                     latestVm(name)
                             .ifPresent(vm -> {
                                 addBackup(vm, backup.directory());
-                                backup.prunedBackups().forEach(vm.ownerState.diskNamesByBackup::remove);
+                                backup.prunedBackups()
+                                        .forEach(vm.ownerState.diskNamesByBackup::remove);
                             });
             case BackupPlanEvent.SnapshotEvent snapshotEvent ->
                     findVm(snapshotEvent.snapshot().vmId())
@@ -115,8 +118,10 @@ public final class BackupOwners {
     }
 
     private static void addBackup(VmRecord vm, String directory) {
-        vm.ownerState.targetDirectories.add(String.valueOf(Path.of(directory).normalize().getParent()));
-        vm.ownerState.diskNamesByBackup.putIfAbsent(baseName(directory), BackupSources.diskNames(vm.spec));
+        vm.ownerState.targetDirectories.add(
+                String.valueOf(Path.of(directory).normalize().getParent()));
+        vm.ownerState.diskNamesByBackup.putIfAbsent(
+                baseName(directory), BackupSources.diskNames(vm.spec));
     }
 
     private static void addSnapshot(VmRecord vm, SnapshotRecord snapshot) {

@@ -34,9 +34,10 @@ public interface ClusterFormation {
     /**
      * Requests permission to create a cluster. Only the node's latest process can receive
      * permission.
+     *
      * @param requireAllVoters whether all voters, not just a majority, must be waiting to join. A
-     * grant then proves that no cluster exists, so the caller does not have to search for a cluster
-     * first.
+     *     grant then proves that no cluster exists, so the caller does not have to search for a
+     *     cluster first.
      */
     CompletionStage<FoundingResult> requestFounding(
             ServerName node, UUID runId, boolean requireAllVoters);

@@ -80,6 +80,7 @@ public final class ClusterModel implements AutoCloseable {
 
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
+
     /** The VMs that must wait for other VMs to start first. */
     private final Map<VmName, Present> vmsWithStartDependencies = new ConcurrentHashMap<>();
 
@@ -434,7 +435,10 @@ public final class ClusterModel implements AutoCloseable {
     public ClusterState cluster() {
         return cluster
                         instanceof
-                        ClusterState.FailoverDisabled(var disarmNumber, var disarmPeriod, var leaseTerms)
+                        ClusterState.FailoverDisabled(
+                                var disarmNumber,
+                                var disarmPeriod,
+                                var leaseTerms)
                 ? new ClusterState.FailoverDisabled(
                         disarmNumber,
                         disarmCountdown.toLocalClock(disarmNumber, disarmPeriod),
@@ -496,7 +500,8 @@ public final class ClusterModel implements AutoCloseable {
                 && cached.view().disarmPeriod().equals(view.disarmPeriod())) {
             return cached.view();
         }
-        var viewWithShortages = view.withShortages(FailoverCapacity.shortages(view, activeVms.values()));
+        var viewWithShortages =
+                view.withShortages(FailoverCapacity.shortages(view, activeVms.values()));
         cachedDisplayView = new CachedView(currentChangeCount, viewWithShortages);
         return viewWithShortages;
     }

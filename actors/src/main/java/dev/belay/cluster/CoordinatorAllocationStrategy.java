@@ -26,8 +26,9 @@ public final class CoordinatorAllocationStrategy
         extends ShardCoordinator.AbstractShardAllocationStrategy {
     /**
      * The facts that determine an entity's placement.
+     *
      * @param servers for a server's entity, that server. For a VM's entity, the VM's servers, with
-     * the primary first.
+     *     the primary first.
      * @param idle whether the entity has no pending action and may therefore be relocated
      */
     public record EntityInfo(List<ServerName> servers, boolean idle) {

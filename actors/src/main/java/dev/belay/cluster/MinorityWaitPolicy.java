@@ -27,11 +27,13 @@ final class MinorityWaitPolicy {
 
     /**
      * Returns whether this side should keep waiting.
+     *
      * @param hasPekkoMajority whether a majority of the Raft voters are on this side of the Pekko
-     * partition
+     *     partition
      * @param now the time on a monotonic clock
      */
-    boolean shouldWait(boolean hasPekkoMajority, boolean hasVms, boolean hasRaftQuorum, Duration now) {
+    boolean shouldWait(
+            boolean hasPekkoMajority, boolean hasVms, boolean hasRaftQuorum, Duration now) {
         if (hasPekkoMajority || !hasRaftQuorum || isNewPartition(now)) {
             quorumSince = null;
         }
@@ -46,6 +48,7 @@ final class MinorityWaitPolicy {
     }
 
     private boolean isNewPartition(Duration now) {
-        return lastCheckedAt == null || now.minus(lastCheckedAt).compareTo(MAX_GAP_BETWEEN_CHECKS) > 0;
+        return lastCheckedAt == null
+                || now.minus(lastCheckedAt).compareTo(MAX_GAP_BETWEEN_CHECKS) > 0;
     }
 }

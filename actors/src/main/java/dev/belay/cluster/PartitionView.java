@@ -29,7 +29,8 @@ public final class PartitionView {
     private final Set<UniqueAddress> localSide;
 
     /** For each unreachable node, the nodes that cannot reach it. */
-    private final Map<UniqueAddress, Set<UniqueAddress>> observersByUnreachableNode = new HashMap<>();
+    private final Map<UniqueAddress, Set<UniqueAddress>> observersByUnreachableNode =
+            new HashMap<>();
 
     public PartitionView(
             UniqueAddress self,
@@ -43,7 +44,8 @@ public final class PartitionView {
                         observersByUnreachableNode.put(
                                 subject, CollectionConverters.asJava(observers)));
         localSide = members.stream().filter(this::isOnLocalSide).collect(toUnmodifiableSet());
-        isLocalSideMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
+        isLocalSideMajority =
+                2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 
     boolean isLocalSideMajority() {
@@ -56,9 +58,10 @@ public final class PartitionView {
 
     /**
      * Returns whether a node should remain a member even though some nodes cannot reach it.
+     *
      * @param isDowningOtherNode whether another node is being downed. If so, one end of each broken
-     * link must be downed too. Pekko removes a downed node only when all remaining members agree,
-     * and a broken link prevents that agreement
+     *     link must be downed too. Pekko removes a downed node only when all remaining members
+     *     agree, and a broken link prevents that agreement
      */
     boolean shouldSpareFromDowning(UniqueAddress node, boolean isDowningOtherNode) {
         return isReachedByMajoritySide(node)

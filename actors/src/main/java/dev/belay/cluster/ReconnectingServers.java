@@ -21,11 +21,12 @@ public final class ReconnectingServers extends Setup {
 
     /**
      * The probe history of a server.
+     *
      * @param runId identifies the process that responded last
      * @param isUnresponsive whether the last probe got no response
      * @param reconnectedAt the start of the grace period: when that process first responded after
-     * an outage. A heartbeat clears this time. Further outages leave it unchanged, so they cannot
-     * extend the grace period
+     *     an outage. A heartbeat clears this time. Further outages leave it unchanged, so they
+     *     cannot extend the grace period
      */
     private record ProbeState(
             String runId, boolean isUnresponsive, Optional<Duration> reconnectedAt) {

@@ -145,7 +145,9 @@ public final class Singletons {
         if (singleton.eventType().isInstance(event)) {
             states.put(
                     singleton.id(),
-                    singleton.eventHandler().apply(state(singleton), singleton.eventType().cast(event)));
+                    singleton
+                            .eventHandler()
+                            .apply(state(singleton), singleton.eventType().cast(event)));
         }
     }
 }

@@ -4,10 +4,11 @@ import dev.belay.model.WireName;
 
 /**
  * A server component that can fail independently, and its last observed health.
+ *
  * @param name identifies the component within its kind: the bridge name for an uplink, or a
- * directory for a disk
+ *     directory for a disk
  * @param reason describes the problem. For a healthy component, it is empty or a warning, such as
- * low disk space
+ *     low disk space
  */
 public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {
     public enum Kind {

@@ -13,6 +13,7 @@ import java.util.stream.Stream;
 /**
  * The virtual CPU that QEMU provides on one server. It is stored as text in {@link QemuInfo#cpu},
  * whose format cannot change. Releases up to 0.2.0 report only the model.
+ *
  * @param vendor empty if only the model is known
  * @param missingFeatures the features that the model includes but the server lacks
  * @param tscKhz the rate of the time stamp counter (TSC); 0 under emulation
@@ -95,6 +96,7 @@ public record CpuIdentity(
      * Returns the highest x86-64 level that all servers support, for use in a new VM. The result is
      * empty if any server is below the lowest level. It is also empty if any server has a
      * configured CPU model, because that setting takes precedence.
+     *
      * @param serverReports one element per server, empty if that server has not reported yet
      */
     public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> serverReports) {
@@ -145,11 +147,12 @@ public record CpuIdentity(
     }
 
     /**
-     * Works like {@link #incompatibilityWith(CpuIdentity, ServerName)}, but uses the VM's own CPU model
-     * instead of the servers' configured models. Individual features are not checked here, because
-     * a server refuses the VM if it lacks a feature.
+     * Works like {@link #incompatibilityWith(CpuIdentity, ServerName)}, but uses the VM's own CPU
+     * model instead of the servers' configured models. Individual features are not checked here,
+     * because a server refuses the VM if it lacks a feature.
      */
-    public Optional<String> incompatibilityWith(CpuIdentity other, ServerName otherServer, String vmCpuModel) {
+    public Optional<String> incompatibilityWith(
+            CpuIdentity other, ServerName otherServer, String vmCpuModel) {
         if (CpuLevel.fromName(vmCpuModel).filter(this::isKnownToLackLevel).isPresent()) {
             return Optional.of("does not support the VM's CPU level " + vmCpuModel);
         }
@@ -161,7 +164,8 @@ public record CpuIdentity(
         }
         return new CpuIdentity(vmCpuModel, vendor, List.of(), tscKhz)
                 .incompatibilityWith(
-                        new CpuIdentity(vmCpuModel, other.vendor, List.of(), other.tscKhz), otherServer);
+                        new CpuIdentity(vmCpuModel, other.vendor, List.of(), other.tscKhz),
+                        otherServer);
     }
 
     private boolean isKnownToLackLevel(CpuLevel needed) {

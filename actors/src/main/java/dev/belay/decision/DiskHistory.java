@@ -14,15 +14,16 @@ import java.util.Optional;
  * can be reused, so files are attributed to a VM by the {@link Epoch} in which they were created.
  * The epoch is a counter that increases with each start, and continues across VMs with the same
  * name.
+ *
  * @param predecessorEpoch the latest epoch of an earlier VM with this name. Files from that epoch
- * or before belong to this VM only if it inherited them
+ *     or before belong to this VM only if it inherited them
  * @param hasRun whether the guest has definitely run, in which case a missing disk means data loss
  * @param inheritedEpochs the epochs of earlier VMs whose disks this VM inherited
  * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
- * if they are missing
+ *     if they are missing
  * @param orphanedDisks unused disks that are stored under this VM's name, latest first
  * @param inheritance the disks to take over from a VM with another name. The transfer happens on
- * the server where this VM first runs
+ *     the server where this VM first runs
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
@@ -82,7 +83,8 @@ public record DiskHistory(
                 Optional.empty());
     }
 
-    public DiskHistory withNewAndOrphanedDisks(List<String> newNames, List<OrphanedDisks> orphaned) {
+    public DiskHistory withNewAndOrphanedDisks(
+            List<String> newNames, List<OrphanedDisks> orphaned) {
         return new DiskHistory(
                 predecessorEpoch, hasRun, inheritedEpochs, newNames, orphaned, inheritance);
     }
@@ -130,7 +132,8 @@ public record DiskHistory(
                                 hasRun
                                                 && !newDiskNames.contains(disk.name())
                                                 && disk.kind() == DiskKind.MIRRORED
-                                                && (disk.sizeMiB() > 0 || disk.isUefiVariableStore())
+                                                && (disk.sizeMiB() > 0
+                                                        || disk.isUefiVariableStore())
                                         ? disk.withoutPath()
                                         : disk)
                         .toList());

@@ -7,9 +7,10 @@ import java.util.Locale;
 
 /**
  * A long-running job that reads the disks of a running VM.
+ *
  * @param replica identifies the server and VM process whose disk copy the job reads
  * @param since the start time, which distinguishes this job from earlier jobs whose reports arrive
- * late
+ *     late
  */
 public record DiskJob(Kind kind, @WireName("copy") ReplicaId replica, Instant since) {
     public enum Kind {

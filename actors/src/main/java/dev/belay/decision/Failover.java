@@ -11,11 +11,13 @@ import java.util.Optional;
 
 /**
  * The report of a failover. Steps are added as the failover progresses.
+ *
  * @param number the sequence number among the VM's failovers, starting at 1, or {@link #PLANNED}
- * for a planned migration. Earlier Belay releases gave planned migrations a sequence number too.
+ *     for a planned migration. Earlier Belay releases gave planned migrations a sequence number
+ *     too.
  * @param to the server that took over; empty until the takeover
  * @param endedAt when the VM was running again. The value is empty until then, and stays empty if
- * the VM is no longer meant to run.
+ *     the VM is no longer meant to run.
  */
 public record Failover(
         int number,

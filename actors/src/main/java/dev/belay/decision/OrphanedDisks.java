@@ -13,11 +13,12 @@ import java.util.TreeSet;
 
 /**
  * Mirrored disks that are no longer used by any VM. Their files remain on the servers.
+ *
  * @param upToDateServers the servers whose copies are up to date
  * @param epochs the epochs (run numbers) during which the former VM owned the disks, in ascending
- * order
+ *     order
  * @param detached true if the disks were detached from a VM; false if the VM was deleted or
- * reverted
+ *     reverted
  */
 public record OrphanedDisks(
         List<DiskSpec> disks,

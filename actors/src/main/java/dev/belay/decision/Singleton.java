@@ -7,9 +7,10 @@ import java.util.function.Function;
 /**
  * Defines an event-sourced entity that exists once per cluster and has no side effects. The list of
  * images is an example. This is not a Pekko Cluster Singleton.
+ *
  * @param region the entity's sharding region, which must stay the same in all Belay releases
  * @param id the entity's name and the second part of its persistence ID; it must also stay the same
- * in all releases
+ *     in all releases
  * @param summarizer formats a state for logging
  * @param <I> the input type
  * @param <E> the event type

@@ -63,6 +63,7 @@ public sealed interface VmInput {
 
     /**
      * Powers off the VM, and recreates its mirrored disks from the images in {@code spec}.
+     *
      * @param baseSpec the spec that {@code spec} was derived from
      */
     record Revert(VmSpec spec, @WireName("from") VmSpec baseSpec) implements Request {}
@@ -114,7 +115,8 @@ public sealed interface VmInput {
      *
      * @param timings the steps of the start and their durations
      */
-    record ReplicaStarted(@WireName("right") ReplicaId replicaId, String detail, List<Timing> timings)
+    record ReplicaStarted(
+            @WireName("right") ReplicaId replicaId, String detail, List<Timing> timings)
             implements VmInput {
         public ReplicaStarted {
             timings = List.copyOf(timings);
@@ -237,7 +239,8 @@ public sealed interface VmInput {
      * @param userRequested true if a user requested the switchover; false if the primary's server
      *     is being evacuated
      */
-    record HandOver(ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
+    record HandOver(
+            ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
             implements PairNotification {}
 
     /**
@@ -254,9 +257,11 @@ public sealed interface VmInput {
     /**
      * A migration has finished sending the guest's memory. The guest is paused on the primary and
      * never resumes there.
+     *
      * @param diskLender the migration target: a mirror whose disks the guest was already using
      */
-    record GuestSent(ReplicaId primary, @WireName("lender") ReplicaId diskLender) implements PairNotification {}
+    record GuestSent(ReplicaId primary, @WireName("lender") ReplicaId diskLender)
+            implements PairNotification {}
 
     /** A server reports that it runs this replica, which may be obsolete. */
     record ReplicaSeen(@WireName("right") ReplicaId replicaId) implements VmInput {}
@@ -280,6 +285,7 @@ public sealed interface VmInput {
      * The last deadline extension that {@code peer} granted has expired, by this entity's clock. An
      * extension lets the other replica of a lockstep pair keep running without a lease (safety.md
      * 14).
+     *
      * @param peer a lockstep replica that has terminated
      */
     @WireName("Outlived")
@@ -298,7 +304,8 @@ public sealed interface VmInput {
     record SyncTimedOut(Epoch secondary) implements VmInput {}
 
     /** Postpones planned changes to the VM until this disk job has finished. */
-    @WireName("HoldDisks") record BeginDiskJob(DiskJob job) implements Request {}
+    @WireName("HoldDisks")
+    record BeginDiskJob(DiskJob job) implements Request {}
 
     @WireName("DiskJobOver")
     record DiskJobFinished(DiskJob job) implements VmInput {}

@@ -7,6 +7,7 @@ import java.util.function.Function;
 public sealed interface Reply<S> {
     /**
      * The requested change has been persisted or was already in effect.
+     *
      * @param state the entity's resulting state
      */
     record Done<S>(S state) implements Reply<S> {}

@@ -64,7 +64,8 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
 
     @Override
     @SuppressWarnings(
-            "unchecked") // Senders create requests through this entity's Singleton, which has the same type arguments.
+            "unchecked") // Senders create requests through this entity's Singleton, which has the
+    // same type arguments.
     protected Effect<Object, S> onMessage(S state, Message message) {
         if (!(message instanceof Request<?, ?>)) {
             return Effect().unhandled();

@@ -36,6 +36,7 @@ import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
  * <p>Actions are not persisted. After a crash, the entity derives the pending actions from its
  * recovered state and resends them. If a write fails or is rejected, the entity restarts and
  * replays its events.
+ *
  * @param <M> the actor's message type
  * @param <I> the state machine's input type
  * @param <E> the event type
@@ -159,8 +160,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
      * Throws if another instance of this entity has persisted newer events. The exception makes
      * this instance restart and replay those events. Without this check, a stale instance would
      * restart only when its next write is rejected, and an idle instance would stay stale forever.
+     *
      * @param latestSequenceNr the highest sequence number that this node has read from the journal
-     * for this entity
+     *     for this entity
      */
     protected final void restartIfBehind(long latestSequenceNr) {
         long localSequenceNr = lastSequenceNumber(context);
@@ -253,8 +255,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
 
     /**
      * Persists the events and then dispatches the actions.
+     *
      * @param logDecision runs as the final step after a successful write, even if a dispatch or
-     * callback throws
+     *     callback throws
      */
     private Effect<Object, S> persistAndDispatch(
             List<E> events,

@@ -4,13 +4,14 @@ import java.util.List;
 
 /**
  * The facts from the cluster log that a server needs to back up a VM to a target directory.
+ *
  * @param vmId distinguishes this VM from earlier VMs with the same name
  * @param sourceImages the source files of the VM's disks. If the VM was restored from a backup,
- * these files identify that backup
+ *     these files identify that backup
  * @param recordedBackupNames the names of the VM's recorded backups that have the same target and
- * series (such as daily or manual) as the new backup, oldest first
+ *     series (such as daily or manual) as the new backup, oldest first
  * @param latestBackupPerServer each server's latest backup in the target directory, regardless of
- * VM, oldest first
+ *     VM, oldest first
  */
 public record BackupContext(
         String clusterId,

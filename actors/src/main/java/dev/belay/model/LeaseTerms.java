@@ -12,11 +12,13 @@ import java.time.Duration;
  * <p>The two replicas of a lockstep VM can keep running after their leases expire. Each replica
  * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
  * may run.
+ *
  * @param renewalInterval the interval between renewals
  * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
- * safety allowance
+ *     safety allowance
  */
-public record LeaseTerms(Duration duration, @WireName("renewal") Duration renewalInterval, Duration margin) {
+public record LeaseTerms(
+        Duration duration, @WireName("renewal") Duration renewalInterval, Duration margin) {
     /**
      * How long a lockstep replica may run without a lease after its peer last vouched for it.
      *

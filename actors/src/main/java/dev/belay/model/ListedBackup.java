@@ -4,12 +4,13 @@ import java.util.Optional;
 
 /**
  * A backup or snapshot that a server found in a backup directory.
+ *
  * @param directory the backup's absolute path
  * @param snapshot the snapshot's name; empty for an ordinary backup
  * @param bytes the size of the backup's files, excluding those of its parent
  * @param parent the backup that this backup depends on; empty for a full backup
  * @param problem why the backup cannot be restored, if that is detectable without reading its
- * images
+ *     images
  */
 public record ListedBackup(
         @WireName("folder") String directory,

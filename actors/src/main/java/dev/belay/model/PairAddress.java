@@ -6,14 +6,15 @@ import java.util.Optional;
 /**
  * The endpoints at which a VM's second server accepts connections from the server that runs the VM.
  * The second server hosts a lockstep secondary, a mirror or a migration target.
+ *
  * @param host the second server's address, which must be reachable from the VM's server
  * @param migrationPort the TCP port that receives the guest's memory, or 0 if only disks are
- * transferred
+ *     transferred
  * @param nbdPort the TCP port of the NBD server that receives the disks
  * @param nics the ports for each NIC, in the order of the VM spec
  * @param baseEpoch present if a former secondary or mirror left complete disk copies on the second
- * server. The value is that replica's epoch. The copies contain every write that the replica
- * acknowledged, and have not been modified since.
+ *     server. The value is that replica's epoch. The copies contain every write that the replica
+ *     acknowledged, and have not been modified since.
  */
 public record PairAddress(
         PairPurpose purpose,
@@ -55,8 +56,9 @@ public record PairAddress(
 
     /**
      * The secondary's TCP ports for one NIC.
+     *
      * @param mirror receives copies of the primary's incoming packets from QEMU's filter-mirror;
-     * unrelated to disk mirrors
+     *     unrelated to disk mirrors
      * @param compare provides the secondary's outgoing packets for comparison
      */
     public record NicPorts(int mirror, int compare) {}

@@ -4,10 +4,11 @@ import java.util.List;
 
 /**
  * A completed backup, as the journal records it.
+ *
  * @param server the server that wrote the backup
  * @param directory the backup's absolute path on that server
  * @param fileSystem the type and source of the file system at the mount point, such as {@code nfs4
- * nas:/backup}
+ *     nas:/backup}
  * @param prunedBackups the names of the older backups that the retention policy deleted
  */
 public record StoredBackup(

@@ -125,7 +125,12 @@ public final class KernelSocket implements AutoCloseable {
                 callState,
                 (int)
                         SETSOCKOPT.invokeExact(
-                                callState, descriptor, level, option, value, (int) value.byteSize()));
+                                callState,
+                                descriptor,
+                                level,
+                                option,
+                                value,
+                                (int) value.byteSize()));
     }
 
     private static ByteBuffer nativeOrderBuffer(int capacity) {

@@ -24,8 +24,9 @@ public final class PeriodicTask implements AutoCloseable {
 
     /**
      * Creates a task that runs every second.
+     *
      * @param description what the task does, such as "send alerts". A failure is logged as "cannot
-     * send alerts".
+     *     send alerts".
      */
     public PeriodicTask(String threadName, String description, Work work) {
         this(threadName, description, DEFAULT_INTERVAL, () -> DEFAULT_INTERVAL, work);

@@ -82,7 +82,8 @@ public final class RunningTool {
         String failure;
         try {
             if (process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
-                var messageText = awaitMessagePipeClosed(Duration.ofSeconds(1)) ? messages.text() : "";
+                var messageText =
+                        awaitMessagePipeClosed(Duration.ofSeconds(1)) ? messages.text() : "";
                 return new Tool.Result(process.exitValue(), messageText);
             }
             failure = " timed out after " + timeout.toMillis() + " ms";

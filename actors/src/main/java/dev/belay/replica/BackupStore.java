@@ -11,7 +11,8 @@ public interface BackupStore {
      * Lists the newest backups of a VM in the target directories. A VM has several IDs if it was
      * deleted and recreated.
      */
-    CompletionStage<List<ListedBackup>> list(VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories);
+    CompletionStage<List<ListedBackup>> list(
+            VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories);
 
     /**
      * Verifies a backup and the backups on which it depends. The returned channel reports progress,

@@ -8,13 +8,14 @@ import java.util.Optional;
 
 /**
  * A server's copy of a mirrored disk. The copy is orphaned if no VM uses it any longer.
+ *
  * @param vm the name of the VM that created the file. That VM may since have been deleted, and its
- * name reused
+ *     name reused
  * @param movedAside whether the file was moved to make way for a newer VM of the same name
  * @param firstEpoch the VM's epoch when it first stored data on this server, or empty if unknown
  * @param usedMiB the space allocated on the server's disk, excluding holes
  * @param complete false if the copy is partial or its latest writes are still in separate overlay
- * files
+ *     files
  */
 public record DiskFile(
         VmName vm,

@@ -18,6 +18,7 @@ public record EpochFloorStore(Path directory) {
 
     /**
      * Returns the VM's epoch floor, or {@link Epoch#NONE} if it has no file.
+     *
      * @throws UncheckedIOException if the file is unreadable, in which case the VM must not start
      */
     public Epoch read(VmName vm) {

@@ -37,7 +37,8 @@ public interface ImageStore {
      *     needed
      * @return the images that are missing or incomplete on this server
      */
-    List<ClusterImage> reconcile(List<ClusterImage> clusterImages, Supplier<Set<String>> referencedImages)
+    List<ClusterImage> reconcile(
+            List<ClusterImage> clusterImages, Supplier<Set<String>> referencedImages)
             throws IOException;
 
     /**

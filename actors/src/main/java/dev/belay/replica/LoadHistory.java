@@ -114,7 +114,8 @@ public final class LoadHistory {
                             newCounters.server(),
                             elapsedSeconds,
                             newCounters);
-                    newCounters.vms()
+                    newCounters
+                            .vms()
                             .forEach((vm, counters) ->
                                     Optional.ofNullable(previous.vms().get(vm))
                                             .filter(oldCounters ->
@@ -156,7 +157,8 @@ public final class LoadHistory {
                 Math.clamp(
                         Math.round(
                                         1000
-                                                * (newCounters.cpuSeconds() - oldCounters.cpuSeconds())
+                                                * (newCounters.cpuSeconds()
+                                                        - oldCounters.cpuSeconds())
                                                 / elapsedSeconds)
                                 / 10.0,
                         0,

@@ -10,8 +10,9 @@ import java.util.Optional;
  *
  * <p>Totals count from when the primary's node process began to monitor the VM. The rate, the
  * typical and longest pause, and the checkpoint size describe recent checkpoints.
+ *
  * @param divergedCheckpoints the number of checkpoints that were triggered early because the output
- * of primary and secondary differed
+ *     of primary and secondary differed
  * @param sentBytes the total checkpoint data sent to the secondary, or empty if unknown
  * @param budgetMillis the VM's latency budget, which normally limits the checkpoint interval
  */

@@ -38,7 +38,6 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
  *  connected &lt;-- Heartbeat(receiving=true) ----
  *            --- Heartbeat(receiving=true) ---&gt; connected
  * </pre>
- *
  */
 public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Message> {
     /**
@@ -77,12 +76,14 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Starts exchanging heartbeats for a pair.
+     *
      * @param useInitialTimeout whether the first heartbeat gets the longer initial timeout. Pass
-     * true right after a sync. Also pass true after a planned restart of this node, because the
-     * peer's node may be restarting too. Pass false after an unplanned restart, because the replica
-     * may already have lost its peer.
+     *     true right after a sync. Also pass true after a planned restart of this node, because the
+     *     peer's node may be restarting too. Pass false after an unplanned restart, because the
+     *     replica may already have lost its peer.
      */
-    public record StartMonitoring(ActivePair members, boolean useInitialTimeout) implements Message {}
+    public record StartMonitoring(ActivePair members, boolean useInitialTimeout)
+            implements Message {}
 
     public record StopMonitoring(ReplicaId local) implements Message {}
 
@@ -109,14 +110,19 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     /**
      * Asks the replica {@code to} to vouch for the replica {@code from}, which extends the deadline
      * until which {@code from} may run.
+     *
      * @param requestedAtNanos the send time on the sender's clock. If the request is granted, the
-     * new deadline is one lease duration after this time
+     *     new deadline is one lease duration after this time
      */
-    public record DeadlineExtensionRequest(ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
+    public record DeadlineExtensionRequest(
+            ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements RemoteMessage {}
 
-    /** The positive reply to {@link DeadlineExtensionRequest}: {@code from} vouches for {@code to}. */
-    public record DeadlineExtensionGranted(ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
+    /**
+     * The positive reply to {@link DeadlineExtensionRequest}: {@code from} vouches for {@code to}.
+     */
+    public record DeadlineExtensionGranted(
+            ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements RemoteMessage {}
 
     record PrepareForRestart() implements Message {}
@@ -311,7 +317,8 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
             case DeadlineExtensionRequest(var from, var to, var requestedAtNanos) -> {
                 if (isCurrentIncarnation(to) && pairOperations.vouchesFor(to, from)) {
                     sendToServer.accept(
-                            from.server(), new DeadlineExtensionGranted(to, from, requestedAtNanos));
+                            from.server(),
+                            new DeadlineExtensionGranted(to, from, requestedAtNanos));
                 }
             }
             case DeadlineExtensionGranted(var from, var to, var requestedAtNanos) -> {
@@ -401,8 +408,12 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         var members = pair.members();
         var effectiveTimeout = pair.effectiveTimeout(timeout);
         var checkResult = pair.detector().check(now(), effectiveTimeout);
-        if (!checkResult.updatedDetector().hasReportedSilence() && tickCount % TICKS_PER_EXTENSION_REQUEST == 0) {
-            send(pair, new DeadlineExtensionRequest(members.local(), members.peer(), leaseRenewer.nowNanos()));
+        if (!checkResult.updatedDetector().hasReportedSilence()
+                && tickCount % TICKS_PER_EXTENSION_REQUEST == 0) {
+            send(
+                    pair,
+                    new DeadlineExtensionRequest(
+                            members.local(), members.peer(), leaseRenewer.nowNanos()));
         }
         if (checkResult.becameSilent()) {
             onPeerTimeout(members, effectiveTimeout);

@@ -46,18 +46,20 @@ public interface PairOperations {
     /**
      * Syncs the prepared {@code secondary} from the {@code primary} while the guest runs. The
      * secondary's purpose determines when the sync is complete:
+     *
      * <ul>
-     * <li>Lockstep: both replicas are in lockstep and the guest is running.
-     * <li>Mirror: each write reaches both servers before it is acknowledged to the guest.
-     * <li>Migration: the secondary has the complete guest, which is paused on both servers. If
-     * {@link #borrowDisks} had switched the guest to the secondary's disks, the guest never resumes
-     * on the primary.
+     *   <li>Lockstep: both replicas are in lockstep and the guest is running.
+     *   <li>Mirror: each write reaches both servers before it is acknowledged to the guest.
+     *   <li>Migration: the secondary has the complete guest, which is paused on both servers. If
+     *       {@link #borrowDisks} had switched the guest to the secondary's disks, the guest never
+     *       resumes on the primary.
      * </ul>
      *
      * <p>After a failure the primary runs alone again, unless the exception is marked with {@link
      * HypervisorException#withRollbackFailed}. Repeated calls return the same result.
+     *
      * @param progressListener called on any thread, at most once for each {@link SyncStage} and
-     * percentage
+     *     percentage
      * @return the steps performed and their durations
      */
     CompletionStage<List<Timing>> sync(
@@ -81,6 +83,7 @@ public interface PairOperations {
      *
      * <p>The operation requires a valid lease. It completes when the guest is running alone with
      * its output unblocked. Repeated calls return the same result.
+     *
      * @return the steps performed and their durations
      */
     CompletionStage<List<Timing>> goSolo(ReplicaId winner, ReplicaId loser);
@@ -103,8 +106,9 @@ public interface PairOperations {
      * Handles the loss of heartbeats from the peer's node. In lockstep, the replica's network
      * output is blocked until {@link #goSolo} is called (safety.md 23), and a secondary also
      * prepares to take over. This method is thread-safe.
+     *
      * @return whether the peer counts as lost. The result is false for a mirror, because mirroring
-     * needs only the remote storage daemon, which the primary's server monitors directly
+     *     needs only the remote storage daemon, which the primary's server monitors directly
      */
     boolean onPeerSilent(ReplicaId replica);
 

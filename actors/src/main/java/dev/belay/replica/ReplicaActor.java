@@ -47,9 +47,10 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
 
     /**
      * Creates the actor's behavior.
+     *
      * @param hasValidLease must be thread-safe
      * @param sendToVmEntity sends an input to the VM's entity, the cluster-wide actor that manages
-     * the VM
+     *     the VM
      */
     public static Behavior<ReplicaInput> create(
             VmName vm,
@@ -166,7 +167,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             case ReplicaCommand.Sync(var replicaId, var secondary, var address) ->
                     sync(replicaId, secondary, address);
             case ReplicaCommand.GoSolo(var replicaId, var loser) -> goSolo(replicaId, loser);
-            case ReplicaCommand.BorrowDisks(var replicaId, var mirror) -> borrowDisks(replicaId, mirror);
+            case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->
+                    borrowDisks(replicaId, mirror);
             case ReplicaCommand.CheckJob(var job) -> {
                 if (!replicas.isJobRunning(job)) {
                     sendToVmEntity.accept(new VmInput.DiskJobFinished(job));
@@ -178,7 +180,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
                     replicas.growDisks(replicaId, disks)
                             .thenRun(() ->
-                                    sendToVmEntity.accept(new VmInput.DisksGrown(replicaId, disks)));
+                                    sendToVmEntity.accept(
+                                            new VmInput.DisksGrown(replicaId, disks)));
             case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
                     pairOperations
                             .forceCheckpoint(replicaId, secondary)
@@ -301,7 +304,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                 || hypervisorError.isRolledBack();
     }
 
-    private String logAndDescribeFailure(ReplicaId replicaId, String operation, @Nullable Throwable failure) {
+    private String logAndDescribeFailure(
+            ReplicaId replicaId, String operation, @Nullable Throwable failure) {
         var cause = unwrap(failure);
         getContext().getLog().warn("{} could not be {}", replicaId, operation, cause);
         return String.valueOf(cause == null ? null : cause.getMessage());

@@ -29,7 +29,8 @@ public final class ReplicaInputs {
         return switch (pairRole) {
             case PairRole.Alone() -> new ReplicaState.Alone();
             case PairRole.Primary(var secondary) -> new ReplicaState.Syncing(secondary, false);
-            case PairRole.DiskBorrower(var diskLender) -> new ReplicaState.BorrowingDisks(diskLender, 0, false);
+            case PairRole.DiskBorrower(var diskLender) ->
+                    new ReplicaState.BorrowingDisks(diskLender, 0, false);
             case PairRole.Secondary(var primary) ->
                     new ReplicaState.Secondary(primary, Optional.empty());
         };
@@ -43,7 +44,8 @@ public final class ReplicaInputs {
                     new ReplicaInput.ProblemDetected(
                             replicaId, new VmInput.LockstepGuestPoweredOff(replicaId));
             case ReplicaEvent.Panicked(var replicaId) ->
-                    new ReplicaInput.ProblemDetected(replicaId, new VmInput.GuestPanicked(replicaId));
+                    new ReplicaInput.ProblemDetected(
+                            replicaId, new VmInput.GuestPanicked(replicaId));
             case ReplicaEvent.DiskFailed(var replicaId, var disk, var reason) ->
                     new ReplicaInput.ProblemDetected(
                             replicaId, new VmInput.DiskFailed(replicaId, disk, reason));

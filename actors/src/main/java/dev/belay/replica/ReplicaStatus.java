@@ -7,7 +7,8 @@ import dev.belay.model.ReplicaId;
  *
  * @param detail text for display, such as the PID, exit status or signal
  */
-public record ReplicaStatus(ReplicaId replicaId, boolean running, String detail, PairRole pairRole) {
+public record ReplicaStatus(
+        ReplicaId replicaId, boolean running, String detail, PairRole pairRole) {
     public ReplicaStatus(ReplicaId replicaId, boolean running, String detail) {
         this(replicaId, running, detail, new PairRole.Alone());
     }

@@ -48,6 +48,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
 
     /**
      * The reply to a drill request.
+     *
      * @param refusal the reason for refusing, or empty if the drill may proceed
      */
     public record DrillReply(Optional<String> refusal) {}

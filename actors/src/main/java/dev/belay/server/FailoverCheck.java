@@ -92,7 +92,12 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             Duration checkTimeout) {
         return Behaviors.setup(context ->
                 new FailoverCheck(
-                        context, candidateSupplier, check, listener, recheckInterval, checkTimeout));
+                        context,
+                        candidateSupplier,
+                        check,
+                        listener,
+                        recheckInterval,
+                        checkTimeout));
     }
 
     private FailoverCheck(
@@ -129,7 +134,9 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         }
         lastCandidates = currentCandidates;
         var names =
-                currentCandidates.stream().map(candidate -> candidate.spec().name()).collect(toSet());
+                currentCandidates.stream()
+                        .map(candidate -> candidate.spec().name())
+                        .collect(toSet());
         results.keySet().retainAll(names);
         pendingChecks.values().removeIf(CompletableFuture::isDone);
         long now = System.nanoTime();
@@ -221,7 +228,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private void reportIfNeeded() {
         var problemsByVm = new HashMap<VmName, String>();
         results.forEach((name, result) -> {
-            if (!result.problemSummary().isEmpty() || result.candidate().spec().adopted().isPresent()) {
+            if (!result.problemSummary().isEmpty()
+                    || result.candidate().spec().adopted().isPresent()) {
                 problemsByVm.put(name, result.problemSummary());
             }
         });

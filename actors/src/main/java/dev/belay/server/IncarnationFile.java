@@ -14,6 +14,7 @@ import java.util.Optional;
  * Stores this server's latest incarnation (generation number). The file also records the boot in
  * which the incarnation was assigned, and whether all of the incarnation's VMs have been killed.
  * The file is a single line that is written atomically.
+ *
  * @param leaseTerms the timing settings for the server's lease, which are stored with each entry
  */
 public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
@@ -22,8 +23,10 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
 
     /**
      * A stored incarnation.
+     *
      * @param cleanedUp whether all VMs of the incarnation have been killed. Such an incarnation
-     * must never be used again, because the cleanup may already have been reported to the cluster.
+     *     must never be used again, because the cleanup may already have been reported to the
+     *     cluster.
      */
     public record Entry(String bootId, Incarnation incarnation, boolean cleanedUp) {
         /**

@@ -13,9 +13,11 @@ public final class LegacyPairMessages {
 
     /**
      * A heartbeat.
+     *
      * @param receiving whether the sender is receiving the recipient's heartbeats
      */
-    public record LegacyHeartbeat(ReplicaId from, ReplicaId to, @WireName("hears") boolean receiving)
+    public record LegacyHeartbeat(
+            ReplicaId from, ReplicaId to, @WireName("hears") boolean receiving)
             implements ServerNode.HeartbeatEnvelope {
         @Override
         public PairHeartbeats.Message content() {

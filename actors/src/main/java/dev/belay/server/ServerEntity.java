@@ -201,7 +201,8 @@ public final class ServerEntity
                 }
                 var pendingTerms =
                         environment
-                                .proposeLeaseTerms(join.input().leaseTerms(), join.replaceLeaseTerms())
+                                .proposeLeaseTerms(
+                                        join.input().leaseTerms(), join.replaceLeaseTerms())
                                 .toCompletableFuture();
                 if (pendingTerms.state() == Future.State.SUCCESS) {
                     yield onLeaseTermsReceived(state, join, pendingTerms.resultNow());
@@ -225,7 +226,8 @@ public final class ServerEntity
                 long now = System.nanoTime();
                 // One ProcessBatch message covers all queued requests. Resend it after an interval,
                 // in case it was lost.
-                if (batchedRequests.isEmpty() || now - batchScheduledAtNanos > BATCH_RESEND_INTERVAL_NANOS) {
+                if (batchedRequests.isEmpty()
+                        || now - batchScheduledAtNanos > BATCH_RESEND_INTERVAL_NANOS) {
                     batchScheduledAtNanos = now;
                     context.getSelf().tell(new ProcessBatch());
                 }
@@ -275,7 +277,10 @@ public final class ServerEntity
             context.scheduleOnce(
                     RECHECK_DELAY,
                     context.getSelf(),
-                    new LeaseWaitElapsed(elapsedWait.action(), elapsedWait.detail(), elapsedWait.recheckCount() + 1));
+                    new LeaseWaitElapsed(
+                            elapsedWait.action(),
+                            elapsedWait.detail(),
+                            elapsedWait.recheckCount() + 1));
             return Effect().none();
         }
         return process(
@@ -321,7 +326,8 @@ public final class ServerEntity
 
     private Effect<Object, ServerState> onLeaseTermsReceived(
             ServerState state, Join join, LeaseTerms clusterTerms) {
-        var refusal = ClusterStateMachine.leaseTermsMismatch(clusterTerms, join.input().leaseTerms());
+        var refusal =
+                ClusterStateMachine.leaseTermsMismatch(clusterTerms, join.input().leaseTerms());
         refusal.ifPresent(reason -> {
             context.getLog().warn("{} was not admitted: {}", name, reason);
             environment.refuseAdmission(name, reason);
@@ -358,7 +364,9 @@ public final class ServerEntity
                                         awaitExpiry.suspicionId()
                                                                 == ServerAction.AwaitLeaseExpiry
                                                                         .NO_SUSPICION_ID
-                                                        && environment.fenceAgent().isConfiguredFor(name)
+                                                        && environment
+                                                                .fenceAgent()
+                                                                .isConfiguredFor(name)
                                                 ? " before any fence agent confirmed"
                                                 : "");
                 scheduleOnce(action, delay, new LeaseWaitElapsed(awaitExpiry, detail, 0));

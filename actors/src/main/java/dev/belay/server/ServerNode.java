@@ -248,7 +248,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                 forward(stop);
             }
             case ForwardToReplica(var command) -> forward(command);
-            case StartFinished(var replicaId) -> updateStartQueue(startQueue.finish(replicaId, now()));
+            case StartFinished(var replicaId) ->
+                    updateStartQueue(startQueue.finish(replicaId, now()));
             case Query query -> queryHandler.tell(query);
             case HeartbeatEnvelope envelope -> heartbeats.tell(envelope.content());
             case GetQueuePositions(var replyTo) ->
@@ -459,7 +460,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         getContext()
                 .pipeToSelf(
                         command.isNewToCluster()
-                                ? termination.thenCompose(_ -> replicas.archivePreviousClusterDisks())
+                                ? termination.thenCompose(
+                                        _ -> replicas.archivePreviousClusterDisks())
                                 : termination,
                         (_, failure) -> new CleanupFinished(Optional.ofNullable(failure)));
     }
@@ -469,7 +471,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                 getContext()
                         .getLog()
                         .error("could not kill all instances on this server; retrying", cause));
-        if (failure.isPresent() || !applyIncarnationInput(new IncarnationInput.CleanupCompleted())) {
+        if (failure.isPresent()
+                || !applyIncarnationInput(new IncarnationInput.CleanupCompleted())) {
             applyIncarnationInput(new IncarnationInput.CleanupFailed());
         }
     }

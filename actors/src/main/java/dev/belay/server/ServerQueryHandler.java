@@ -12,9 +12,9 @@ import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.FutureFailures;
 import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.DataChannel;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
@@ -177,7 +177,9 @@ public final class ServerQueryHandler {
         public void handle(QueryContext context) {
             new StartBackup(
                             new BackupJob(
-                                    parameters, new BackupJob.DisksInUse(replica), Optional.empty()),
+                                    parameters,
+                                    new BackupJob.DisksInUse(replica),
+                                    Optional.empty()),
                             replyTo)
                     .handle(context);
         }
@@ -193,6 +195,7 @@ public final class ServerQueryHandler {
 
     /**
      * Lists a VM's newest backups in the target directories.
+     *
      * @param vmIds separated by spaces; a VM has several IDs if it was deleted and recreated
      */
     public record ListBackups(
@@ -237,6 +240,7 @@ public final class ServerQueryHandler {
 
     /**
      * Requests load samples for the last hour or the last day.
+     *
      * @param vm empty for the load of the server itself
      */
     public record GetLoad(Optional<VmName> vm, boolean wholeDay, ActorRef<LoadResponse> replyTo)
@@ -284,7 +288,8 @@ public final class ServerQueryHandler {
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
-            replyWithChannel(context.inspector().verifyDiskCopies(replica, repair), replyTo, context);
+            replyWithChannel(
+                    context.inspector().verifyDiskCopies(replica, repair), replyTo, context);
         }
     }
 
@@ -328,11 +333,15 @@ public final class ServerQueryHandler {
     /**
      * The outcome of opening a channel, which is a byte stream between this server and the
      * requester.
+     *
      * @param refusal the reason for a failure, or empty on success
      * @param outputRef the serialized source ref for data from this server
      * @param inputRef the serialized sink ref for data to this server
      */
-    public record ChannelOpened(Optional<String> refusal, @WireName("fromGuest") String outputRef, @WireName("toGuest") String inputRef)
+    public record ChannelOpened(
+            Optional<String> refusal,
+            @WireName("fromGuest") String outputRef,
+            @WireName("toGuest") String inputRef)
             implements Response {}
 
     /**

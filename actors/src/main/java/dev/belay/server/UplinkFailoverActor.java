@@ -6,9 +6,9 @@ import dev.belay.decision.server.Uplink;
 import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.UplinkFailoverCommand;
 import dev.belay.decision.server.UplinkFailoverInput;
-import dev.belay.decision.server.UplinkLoans;
 import dev.belay.decision.server.UplinkFailoverState;
 import dev.belay.decision.server.UplinkFailoverStateMachine;
+import dev.belay.decision.server.UplinkLoans;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import java.security.SecureRandom;
@@ -79,6 +79,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     /**
      * Triggers a check of all bridges.
+     *
      * @param periodic true if the timer sent this message, false if an uplink changed
      */
     private record Poll(boolean periodic) implements Message {}
@@ -170,7 +171,9 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
             case UplinkRefused(var failover, var reason)
                     when recovered && isSelf(failover.uplinkBorrower()) -> {
                 warnIfChanged(
-                        failover.uplinkLender() + " refused uplink failover for " + failover.bridge(),
+                        failover.uplinkLender()
+                                + " refused uplink failover for "
+                                + failover.bridge(),
                         reason);
                 decide(failover.bridge(), new UplinkFailoverInput.Refused(failover));
                 onUplinkPolled(dependencies.uplinks().inspect(failover.bridge()), false);
@@ -232,7 +235,10 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private void pollBridges(boolean periodic) {
         var bridges = new TreeSet<>(dependencies.uplinks().bridges());
         bridges.addAll(stateByBridge.keySet());
-        uplinkLoans.pollsSinceRenewal().keySet().forEach(failover -> bridges.add(failover.bridge()));
+        uplinkLoans
+                .pollsSinceRenewal()
+                .keySet()
+                .forEach(failover -> bridges.add(failover.bridge()));
         bridges.forEach(bridge -> onUplinkPolled(dependencies.uplinks().inspect(bridge), periodic));
     }
 

@@ -180,7 +180,9 @@ public final class VmEntity
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
             lastNoOpTick =
-                    isNoOp(decision) ? Optional.of(new TickConditions(state, view)) : Optional.empty();
+                    isNoOp(decision)
+                            ? Optional.of(new TickConditions(state, view))
+                            : Optional.empty();
         }
         return decision;
     }
@@ -313,7 +315,8 @@ public final class VmEntity
     @Override
     protected void onPersisted(VmState state) {
         completeSwitchovers(
-                switchover -> switchover.hasPairEnded(state), switchover -> switchover.outcome(state));
+                switchover -> switchover.hasPairEnded(state),
+                switchover -> switchover.outcome(state));
     }
 
     private void completeSwitchovers(
@@ -336,7 +339,8 @@ public final class VmEntity
             case VmAction.ScheduleDeadlineExtensionExpiry(var peer) ->
                     scheduleOnce(
                             action,
-                            LeaseTerms.maxRunTimeAfterPeerExit(environment.longestLeaseExpiryWait()),
+                            LeaseTerms.maxRunTimeAfterPeerExit(
+                                    environment.longestLeaseExpiryWait()),
                             new TimerFired(new VmInput.DeadlineExtensionExpired(peer)));
             case VmAction.ScheduleFailureCountReset(var delay, var epoch) ->
                     scheduleOnce(action, delay, new TimerFired(new VmInput.Stabilized(epoch)));

@@ -55,7 +55,8 @@ class BackupHistoryTest {
         var original = context("/b", BackupOptions.DAILY);
         assertThat(original.recordedBackupNames()).containsExactly("old");
         assertThat(context("/other", BackupOptions.DAILY).recordedBackupNames()).isEmpty();
-        assertThat(context("/b", new BackupOptions("manual", false)).recordedBackupNames()).isEmpty();
+        assertThat(context("/b", new BackupOptions("manual", false)).recordedBackupNames())
+                .isEmpty();
 
         createVm(9);
         var recreated = context("/b", BackupOptions.DAILY);

@@ -16,6 +16,7 @@ class MinorityWaitPolicyTest {
     /**
      * Polls the policy once per simulated second, and returns whether it is waiting at the end. The
      * simulated node hosts VMs and is on the minority side of the Pekko cluster.
+     *
      * @param hasQuorum whether the node can nevertheless reach a Raft quorum
      */
     private boolean pollShouldWait(boolean hasQuorum, long seconds) {

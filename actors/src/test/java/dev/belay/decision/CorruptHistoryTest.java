@@ -1,8 +1,8 @@
 package dev.belay.decision;
 
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.belay.decision.server.ServerEvent;

@@ -2,11 +2,11 @@ package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.server.ServerEvent;

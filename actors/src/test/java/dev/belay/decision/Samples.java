@@ -86,7 +86,9 @@ public final class Samples {
             withView(
                     BOTH_SERVERS_UP,
                     new ClusterView(
-                            BOTH_SERVERS_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
+                            BOTH_SERVERS_UP.view().servers(),
+                            Optional.of(DISARM_PERIOD),
+                            List.of()));
 
     /** Only beta is up, and a higher-priority VM claims all of its free memory. */
     public static final VmDecisionContext BETA_MEMORY_CLAIMED =
@@ -99,19 +101,26 @@ public final class Samples {
 
     /** Alpha is in maintenance, and beta has capacity for its VMs. */
     public static final VmDecisionContext EVACUATING_ALPHA =
-            context(serverInMaintenance(ALPHA, INCARNATION_2, false), upServer(BETA, INCARNATION_1, 4096));
+            context(
+                    serverInMaintenance(ALPHA, INCARNATION_2, false),
+                    upServer(BETA, INCARNATION_1, 4096));
 
     public static final VmDecisionContext EVACUATING_ALPHA_WITH_RESTART =
-            context(serverInMaintenance(ALPHA, INCARNATION_2, true), upServer(BETA, INCARNATION_1, 4096));
+            context(
+                    serverInMaintenance(ALPHA, INCARNATION_2, true),
+                    upServer(BETA, INCARNATION_1, 4096));
 
     public static final VmDecisionContext EVACUATING_BETA =
-            context(upServer(ALPHA, INCARNATION_2, 8192), serverInMaintenance(BETA, INCARNATION_1, false));
+            context(
+                    upServer(ALPHA, INCARNATION_2, 8192),
+                    serverInMaintenance(BETA, INCARNATION_1, false));
 
     public static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofMillis(500), Duration.ofMillis(250));
 
     public static final LeaseTerms LONGER_LEASE_TERMS =
-            new LeaseTerms(Duration.ofSeconds(9), LEASE_TERMS.renewalInterval(), LEASE_TERMS.margin());
+            new LeaseTerms(
+                    Duration.ofSeconds(9), LEASE_TERMS.renewalInterval(), LEASE_TERMS.margin());
 
     private Samples() {}
 

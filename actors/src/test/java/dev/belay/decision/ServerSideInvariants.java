@@ -66,7 +66,8 @@ public final class ServerSideInvariants {
                     assertThat(
                                     before.phase() instanceof Running
                                             || (persisted.equals(replicaId.epoch())
-                                                    && replicaId.epoch()
+                                                    && replicaId
+                                                            .epoch()
                                                             .isAfter(before.epochFloor())))
                             .as("epoch started twice or before it was persisted: " + description)
                             .isTrue();
@@ -270,7 +271,9 @@ public final class ServerSideInvariants {
                                                     && write.incarnation().equals(incarnation))
                                     .isPresent();
                     assertThat(persisted || isCleanedUp(before, incarnation))
-                            .as("shutdown announced before the cleanup was persisted: " + description)
+                            .as(
+                                    "shutdown announced before the cleanup was persisted: "
+                                            + description)
                             .isTrue();
                 }
                 case IncarnationCommand.ShutDownGuests _,

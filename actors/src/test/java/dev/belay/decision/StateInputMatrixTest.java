@@ -2,7 +2,6 @@ package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_MEMORY_CLAIMED;
 import static dev.belay.decision.Samples.BETA_REPLICA;
@@ -18,13 +17,14 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.INCARNATION_3;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
-import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
-import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
@@ -177,7 +177,8 @@ class StateInputMatrixTest {
                             .withPairingAttempts(1, List.of());
             if (vm.shouldRun()) {
                 states.add(new VmState.Running(mirroredVm, ALPHA_REPLICA));
-                states.add(new VmState.Running(mirroredVm.withConsecutiveFailures(2), ALPHA_REPLICA));
+                states.add(
+                        new VmState.Running(mirroredVm.withConsecutiveFailures(2), ALPHA_REPLICA));
             }
             states.add(new VmState.Stopping(mirroredVm, ALPHA_REPLICA, false, true));
             states.add(new VmState.Stopping(mirroredVm, ALPHA_REPLICA, true, true));
@@ -209,7 +210,8 @@ class StateInputMatrixTest {
         var inputs = new ArrayList<VmInput>();
         inputs.add(new VmInput.Switchover());
         inputs.add(new VmInput.Migrate(BETA));
-        inputs.add(new VmInput.ChangeSpec(LOCKSTEP_SPEC.withCpus(2).withMemoryMiB(1).withPriority(3)));
+        inputs.add(
+                new VmInput.ChangeSpec(LOCKSTEP_SPEC.withCpus(2).withMemoryMiB(1).withPriority(3)));
         inputs.add(new VmInput.ChangeSpec(LOCKSTEP_SPEC.withPriority(3)));
         inputs.add(
                 new VmInput.CreateWithDisks(
@@ -286,7 +288,9 @@ class StateInputMatrixTest {
                             replicaId.server(),
                             replicaId.incarnation(),
                             List.of(new Evidence(NOW, "witness", "no heartbeat"))));
-            inputs.add(new VmInput.FenceProved(replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF));
+            inputs.add(
+                    new VmInput.FenceProved(
+                            replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF));
         }
         return inputs;
     }
@@ -331,7 +335,8 @@ class StateInputMatrixTest {
     @MethodSource("eachVmState")
     void everyStateAwaitingReplyHasPendingActions(VmState state) {
         if (state instanceof VmState.Absent
-                || (state instanceof VmState.Stopped stopped && stopped.vm().terminatingReplicas().isEmpty())) {
+                || (state instanceof VmState.Stopped stopped
+                        && stopped.vm().terminatingReplicas().isEmpty())) {
             assertThat(VmPendingActions.pendingActions(state)).isEmpty();
         } else {
             assertThat(VmPendingActions.pendingActions(state)).isNotEmpty();
@@ -411,7 +416,8 @@ class StateInputMatrixTest {
 
     static List<ServerInput> serverInputs() {
         var inputs = new ArrayList<ServerInput>();
-        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
+        for (var incarnation :
+                List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
             for (boolean flag : List.of(true, false)) {
                 for (var bootId : List.of("boot-a", "boot-b", "boot-c")) {
                     inputs.add(joinRequest(bootId, 4096, incarnation, flag, Optional.empty()));
@@ -423,7 +429,9 @@ class StateInputMatrixTest {
                                     flag,
                                     Samples.LONGER_LEASE_TERMS,
                                     Optional.empty()));
-                    inputs.add(joinRequest(bootId, 2048, incarnation, flag, Optional.of(Samples.QEMU)));
+                    inputs.add(
+                            joinRequest(
+                                    bootId, 2048, incarnation, flag, Optional.of(Samples.QEMU)));
                 }
                 inputs.add(new ServerInput.FenceAgentFinished(incarnation, flag, "agent"));
             }

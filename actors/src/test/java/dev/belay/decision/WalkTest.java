@@ -1,10 +1,10 @@
 package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
@@ -230,7 +230,11 @@ class WalkTest {
         for (int step = 0; step < MAX_RECOVERY_STEPS && !hasConverged(state); step++) {
             state =
                     applyInput(
-                            state, Samples.BOTH_SERVERS_UP, nextHealthyInput(state), history, transitions);
+                            state,
+                            Samples.BOTH_SERVERS_UP,
+                            nextHealthyInput(state),
+                            history,
+                            transitions);
         }
         assertThat(hasConverged(state))
                 .as("converged after the recovery phase: %s", state)
@@ -296,7 +300,9 @@ class WalkTest {
                             && s.vm().mirror().isPresent() == s.vm().needsMirror()
                             && s.vm().mirror().filter(mirror -> !isOnLiveServer(mirror)).isEmpty();
             case VmState.Lockstep s ->
-                    s.vm().needsLockstep() && isOnLiveServer(s.primary()) && isOnLiveServer(s.secondary());
+                    s.vm().needsLockstep()
+                            && isOnLiveServer(s.primary())
+                            && isOnLiveServer(s.secondary());
             default -> false;
         };
     }
@@ -333,19 +339,24 @@ class WalkTest {
             case VmState.Pairing s ->
                     new VmInput.Reserved(
                             s.candidate(),
-                            s.candidate().equals(ALPHA) ? Samples.INCARNATION_2 : Samples.INCARNATION_1,
+                            s.candidate().equals(ALPHA)
+                                    ? Samples.INCARNATION_2
+                                    : Samples.INCARNATION_1,
                             s.vm().epoch().next());
             case VmState.Syncing s when !isOnLiveServer(s.primary()) -> serverLost(s.primary());
             case VmState.Syncing s when !isOnLiveServer(s.secondary()) -> serverLost(s.secondary());
             case VmState.Syncing s -> new VmInput.SyncConfirmed(s.primary(), s.secondary());
             case VmState.Lockstep s when !isOnLiveServer(s.primary()) -> serverLost(s.primary());
-            case VmState.Lockstep s when !isOnLiveServer(s.secondary()) -> serverLost(s.secondary());
+            case VmState.Lockstep s when !isOnLiveServer(s.secondary()) ->
+                    serverLost(s.secondary());
             case VmState.Lockstep _ -> new VmInput.Tick();
             case VmState.Waiting s -> new VmInput.BackOffElapsed(s.vm().epoch());
             case VmState.Placing s ->
                     new VmInput.Reserved(
                             s.candidate(),
-                            s.candidate().equals(ALPHA) ? Samples.INCARNATION_2 : Samples.INCARNATION_1,
+                            s.candidate().equals(ALPHA)
+                                    ? Samples.INCARNATION_2
+                                    : Samples.INCARNATION_1,
                             s.vm().epoch().next());
             case VmState.Starting s -> new VmInput.ReplicaStarted(s.replicaId(), "", List.of());
             case VmState.GoingSolo s -> new VmInput.SoloDone(s.winner(), s.loser(), List.of());
@@ -353,7 +364,9 @@ class WalkTest {
                     new VmInput.ReplicaGone(s.replicaId(), VmInput.Cause.STOPPED, "");
             case VmState.FailingOver s ->
                     new VmInput.FenceProved(
-                            s.lostReplica().server(), s.lostReplica().incarnation(), LEASE_EXPIRY_PROOF);
+                            s.lostReplica().server(),
+                            s.lostReplica().incarnation(),
+                            LEASE_EXPIRY_PROOF);
             case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastReplicaId().epoch());
         };
     }
@@ -407,7 +420,8 @@ class WalkTest {
             case 4 -> new VmInput.Delete(random.nextInt(4) == 0);
             case 5 -> new VmInput.Reserved(server, incarnation, epoch);
             case 6 -> new VmInput.ReservationRefused(server, epoch, "full");
-            case 7 -> new VmInput.ReplicaStarted(replicaId, "", List.of(new VmInput.Timing("t", 1)));
+            case 7 ->
+                    new VmInput.ReplicaStarted(replicaId, "", List.of(new VmInput.Timing("t", 1)));
             case 8 ->
                     new VmInput.ReplicaStartFailed(
                             replicaId, "reason", random.nextBoolean(), random.nextBoolean());
@@ -415,8 +429,11 @@ class WalkTest {
             case 11 -> new VmInput.GuestPanicked(replicaId);
             case 12 -> new VmInput.DiskFailed(replicaId, "root", "reason");
             case 13 -> new VmInput.ReplicaSeen(replicaId);
-            case 14 -> new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
-            case 15 -> new VmInput.FenceProved(replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF);
+            case 14 ->
+                    new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
+            case 15 ->
+                    new VmInput.FenceProved(
+                            replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF);
             case 16 -> new VmInput.BackOffElapsed(epoch);
             case 17 -> new VmInput.Stabilized(VmStateMachine.lastEpoch(state));
             case 18 -> new VmInput.Tick();
@@ -461,13 +478,19 @@ class WalkTest {
                         .filter(_ -> random.nextInt(8) > 0)
                         .orElse(
                                 new ReplicaId(
-                                        WEB, VmStateMachine.lastEpoch(state), ALPHA, Samples.INCARNATION_2));
+                                        WEB,
+                                        VmStateMachine.lastEpoch(state),
+                                        ALPHA,
+                                        Samples.INCARNATION_2));
         var secondary =
                 ReplicaIds.secondary(state)
                         .filter(_ -> random.nextInt(8) > 0)
                         .orElse(
                                 new ReplicaId(
-                                        WEB, VmStateMachine.lastEpoch(state), BETA, Samples.INCARNATION_1));
+                                        WEB,
+                                        VmStateMachine.lastEpoch(state),
+                                        BETA,
+                                        Samples.INCARNATION_1));
         if (primary.equals(secondary)) {
             return new VmInput.Tick();
         }

@@ -57,7 +57,8 @@ class ClusterEntityTest {
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .untilAsserted(() ->
-                        assertThat(entity.getState()).isInstanceOf(ClusterState.FailoverEnabled.class));
+                        assertThat(entity.getState())
+                                .isInstanceOf(ClusterState.FailoverEnabled.class));
     }
 
     @Test

@@ -57,7 +57,8 @@ class PairHeartbeatsTest {
 
     private final List<ReplicaId> extensionRequests = new CopyOnWriteArrayList<>();
     private final List<ReplicaId> restartNotices = new CopyOnWriteArrayList<>();
-    private final List<PairHeartbeats.DeadlineExtensionGranted> extensionGrants = new CopyOnWriteArrayList<>();
+    private final List<PairHeartbeats.DeadlineExtensionGranted> extensionGrants =
+            new CopyOnWriteArrayList<>();
     private final FakePairOperations operations = new FakePairOperations();
     private final List<ReplicaEvent> peerLostEvents = new CopyOnWriteArrayList<>();
     private final AtomicBoolean callbackRan = new AtomicBoolean();
@@ -92,7 +93,8 @@ class PairHeartbeatsTest {
         switch (message) {
             case PairHeartbeats.Heartbeat(var from, _, var acknowledgesPeer) ->
                     (acknowledgesPeer ? heartbeatsWithAck : heartbeatsWithoutAck).add(from);
-            case PairHeartbeats.DeadlineExtensionRequest(var from, _, _) -> extensionRequests.add(from);
+            case PairHeartbeats.DeadlineExtensionRequest(var from, _, _) ->
+                    extensionRequests.add(from);
             case PairHeartbeats.PeerRestarting(var from, _) -> restartNotices.add(from);
             case PairHeartbeats.DeadlineExtensionGranted grant -> extensionGrants.add(grant);
             default -> throw new AssertionError("Unexpected outgoing message: " + message);
@@ -108,7 +110,8 @@ class PairHeartbeatsTest {
         actor.tell(new PairHeartbeats.DeadlineExtensionRequest(PEER, otherIncarnation, 4));
         actor.tell(new PairHeartbeats.DeadlineExtensionRequest(PEER, LOCAL, 5));
         await().atMost(Duration.ofSeconds(60)).until(() -> !extensionGrants.isEmpty());
-        assertThat(extensionGrants).containsExactly(new PairHeartbeats.DeadlineExtensionGranted(LOCAL, PEER, 5));
+        assertThat(extensionGrants)
+                .containsExactly(new PairHeartbeats.DeadlineExtensionGranted(LOCAL, PEER, 5));
     }
 
     @Test
@@ -137,8 +140,7 @@ class PairHeartbeatsTest {
     @Test
     void allowsExtraTimeForFirstHeartbeat() {
         var actor = spawnActor(Duration.ofMillis(300));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 20);
         assertThat(peerLostEvents).isEmpty();
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
@@ -160,8 +162,7 @@ class PairHeartbeatsTest {
         // Give the new pair a head start. It would time out first if both pairs had the same
         // timeout.
         await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 2);
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         assertThat(peerLostEvents).extracting(ReplicaEvent::replicaId).containsExactly(LOCAL);
     }
@@ -170,8 +171,7 @@ class PairHeartbeatsTest {
     @Test
     void restartingPeerGetsExtraTime() {
         var actor = spawnActor(Duration.ofMillis(300));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         actor.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 20);
@@ -187,8 +187,7 @@ class PairHeartbeatsTest {
     @Test
     void secondaryEventuallyReportsRestartingPeerAsLost() {
         var actor = spawnActor(Duration.ofMillis(60));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         actor.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.contains(LOCAL));
@@ -198,8 +197,7 @@ class PairHeartbeatsTest {
     @Test
     void ignoresRestartNoticeFromAnotherPair() {
         var actor = spawnActor(Duration.ofMillis(300));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         actor.tell(new PairHeartbeats.PeerRestarting(replicaId(5, "beta"), LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
@@ -211,8 +209,7 @@ class PairHeartbeatsTest {
     @Test
     void downedNodeAnnouncesRestartAndStopsHeartbeats() {
         var actor = spawnActor(Duration.ofMillis(60));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
@@ -245,10 +242,8 @@ class PairHeartbeatsTest {
     @Test
     void runsCallbackOnceHeartbeatsFlowInBothDirections() {
         var actor = spawnActor(Duration.ofSeconds(30));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
-        actor.tell(
-                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> callbackRan.set(true)));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        actor.tell(new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> callbackRan.set(true)));
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
         await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithAck.contains(LOCAL));
         assertThat(callbackRan).isFalse();
@@ -259,19 +254,16 @@ class PairHeartbeatsTest {
     @Test
     void runsCallbackImmediatelyWhenAlreadyConnected() {
         var actor = spawnActor(Duration.ofSeconds(30));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        actor.tell(
-                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> callbackRan.set(true)));
+        actor.tell(new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> callbackRan.set(true)));
         await().atMost(Duration.ofSeconds(30)).untilTrue(callbackRan);
     }
 
     @Test
     void primarySendsFirstAndReportsPeerLossOnce() {
         var actor = spawnActor(Duration.ofMillis(300));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !heartbeatsWithoutAck.isEmpty());
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
@@ -291,8 +283,7 @@ class PairHeartbeatsTest {
     @Test
     void secondarySendsNothingUntilFirstHeartbeatArrives() {
         var actor = spawnActor(Duration.ofMillis(300));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         // Let time pass by counting the heartbeats of a second pair.
         var otherReplica = replicaId(9, "alpha");
         actor.tell(
@@ -378,8 +369,7 @@ class PairHeartbeatsTest {
     @Test
     void stopsHeartbeatsWhenMonitoringStops() {
         var actor = spawnActor(Duration.ofMillis(60));
-        actor.tell(
-                new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.contains(LOCAL));
         actor.tell(new PairHeartbeats.StopMonitoring(LOCAL));
         var otherReplica = replicaId(9, "alpha");

@@ -62,7 +62,8 @@ class FailoverCheckTest {
 
     @Test
     void checksNewVmImmediatelyAndCachesResults() throws InterruptedException {
-        var actor = KIT.spawn(FailoverCheck.create(() -> candidates, this::fakeCheck, reports::add));
+        var actor =
+                KIT.spawn(FailoverCheck.create(() -> candidates, this::fakeCheck, reports::add));
         actor.tell(new FailoverCheck.Tick());
         assertThat(nextReport()).isEmpty();
 
@@ -107,8 +108,8 @@ class FailoverCheckTest {
                     return Collections.frequency(checkedVms, DB) >= 3;
                 });
         assertThat(reports)
-                .anyMatch(
-                        report -> report.keySet().equals(Set.of(firstHangingVm, secondHangingVm, DB)));
+                .anyMatch(report ->
+                        report.keySet().equals(Set.of(firstHangingVm, secondHangingVm, DB)));
         assertThat(checkedVms)
                 .as("a check that still hangs is not repeated")
                 .containsOnlyOnce(firstHangingVm, secondHangingVm);

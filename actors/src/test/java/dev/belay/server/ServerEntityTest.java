@@ -90,7 +90,8 @@ class ServerEntityTest {
         }
 
         @Override
-        public CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposed, boolean allowChange) {
+        public CompletionStage<LeaseTerms> proposeLeaseTerms(
+                LeaseTerms proposed, boolean allowChange) {
             return CompletableFuture.completedFuture(leaseTerms);
         }
 
@@ -174,11 +175,17 @@ class ServerEntityTest {
                         false));
         actionProbe.expectMessage(
                 new ServerAction.NotifyAdmitted(
-                        new ServerState.Server(serverName, INCARNATION_1, "boot-a", 4096, Optional.of(leaseTerms))));
+                        new ServerState.Server(
+                                serverName,
+                                INCARNATION_1,
+                                "boot-a",
+                                4096,
+                                Optional.of(leaseTerms))));
         serverEntity.runCommand(
                 new ServerEntity.DeliverInput(new ServerInput.Reserve(WEB, new Epoch(1), 256)));
         actionProbe.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.Reserved(serverName, INCARNATION_1, new Epoch(1))));
+                new ServerAction.NotifyVm(
+                        WEB, new VmInput.Reserved(serverName, INCARNATION_1, new Epoch(1))));
     }
 
     /** Spawns the entity of a server whose lease does not expire during the test. */
@@ -208,7 +215,8 @@ class ServerEntityTest {
 
         assertThat(result.event()).isInstanceOf(ServerEvent.FencingBegan.class);
         actionProbe.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
+                new ServerAction.NotifyVm(
+                        WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
         advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
         assertThat(actionProbe.receiveMessage())
                 .isInstanceOfSatisfying(
@@ -222,12 +230,14 @@ class ServerEntityTest {
     void waitsForLeaseExpiryAgainAfterEntityRestart() {
         serverEntity.runCommand(serverLost());
         actionProbe.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
+                new ServerAction.NotifyVm(
+                        WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
 
         serverEntity.restart();
 
         actionProbe.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
+                new ServerAction.NotifyVm(
+                        WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
         advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
         assertThat(actionProbe.receiveMessage())
                 .isInstanceOfSatisfying(
@@ -272,7 +282,12 @@ class ServerEntityTest {
                 serverEntity.runCommand(
                         new ServerEntity.Join(
                                 new ServerInput.Join(
-                                        "boot-b", 4096, INCARNATION_1, true, longerTerms, Optional.empty()),
+                                        "boot-b",
+                                        4096,
+                                        INCARNATION_1,
+                                        true,
+                                        longerTerms,
+                                        Optional.empty()),
                                 "10.0.0.1",
                                 false));
 
@@ -298,7 +313,8 @@ class ServerEntityTest {
     @Test
     void ignoresLossReportForEarlierIncarnation() {
         var lossReport =
-                new ServerFailureDetector.ServerLost(serverName, List.of(), 1, 2, false, Duration.ZERO);
+                new ServerFailureDetector.ServerLost(
+                        serverName, List.of(), 1, 2, false, Duration.ZERO);
 
         var result =
                 serverEntity.runCommand(
@@ -307,7 +323,9 @@ class ServerEntityTest {
         assertThat(result.hasNoEvents()).isTrue();
         assertThat(
                         serverEntity
-                                .runCommand(new ServerEntity.LivenessReported(lossReport, INCARNATION_1))
+                                .runCommand(
+                                        new ServerEntity.LivenessReported(
+                                                lossReport, INCARNATION_1))
                                 .events())
                 .isNotEmpty();
     }
@@ -419,8 +437,7 @@ class ServerEntityTest {
             for (int i = 0; i < 20; i++) {
                 entity.tell(
                         new ServerEntity.DeliverInput(
-                                new ServerInput.Reserve(
-                                        new VmName("vm-" + i), new Epoch(1), 100)));
+                                new ServerInput.Reserve(new VmName("vm-" + i), new Epoch(1), 100)));
             }
             unblockWrites.countDown();
 
@@ -447,6 +464,13 @@ class ServerEntityTest {
     private ServerEntity.Message serverLost() {
         return new ServerEntity.DeliverInput(
                 new ServerInput.Lost(
-                        INCARNATION_1, List.of(), 1, 2, true, false, ServerInput.FencingMode.AT_ONCE, 1));
+                        INCARNATION_1,
+                        List.of(),
+                        1,
+                        2,
+                        true,
+                        false,
+                        ServerInput.FencingMode.AT_ONCE,
+                        1));
     }
 }

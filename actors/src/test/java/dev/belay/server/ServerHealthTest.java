@@ -83,7 +83,8 @@ class ServerHealthTest {
      */
     private void awaitAllReports() {
         var marker =
-                new ServerInput.MissingPrerequisitesReported(Samples.INCARNATION_3, MISSING_PREREQUISITES);
+                new ServerInput.MissingPrerequisitesReported(
+                        Samples.INCARNATION_3, MISSING_PREREQUISITES);
         healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.INCARNATION_3)));
         healthActor.tell(new ServerHealth.PrerequisitesChecked(MISSING_PREREQUISITES));
         await().atMost(Duration.ofSeconds(60)).until(() -> reports.contains(marker));

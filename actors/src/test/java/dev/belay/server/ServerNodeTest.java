@@ -179,18 +179,33 @@ class ServerNodeTest {
             for (var command : List.of(firstStart, lowPriorityStart, highPriorityStart)) {
                 node.tell(new ServerNode.ForwardToReplica(command));
             }
-            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(firstStart.replicaId());
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS))
+                    .isEqualTo(firstStart.replicaId());
             var probe = KIT.<ServerNode.QueuePositions>createTestProbe();
             node.tell(new ServerNode.GetQueuePositions(probe.getRef()));
             assertThat(probe.receiveMessage().byVm())
-                    .isEqualTo(Map.of(highPriorityStart.replicaId().vm(), 1, lowPriorityStart.replicaId().vm(), 2));
+                    .isEqualTo(
+                            Map.of(
+                                    highPriorityStart.replicaId().vm(),
+                                    1,
+                                    lowPriorityStart.replicaId().vm(),
+                                    2));
 
             startResult(firstStart.replicaId())
-                    .complete(new ReplicaStatus(firstStart.replicaId(), true, "", new PairRole.Alone()));
-            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(highPriorityStart.replicaId());
+                    .complete(
+                            new ReplicaStatus(
+                                    firstStart.replicaId(), true, "", new PairRole.Alone()));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS))
+                    .isEqualTo(highPriorityStart.replicaId());
             startResult(highPriorityStart.replicaId())
-                    .complete(new ReplicaStatus(highPriorityStart.replicaId(), false, "", new PairRole.Alone()));
-            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(lowPriorityStart.replicaId());
+                    .complete(
+                            new ReplicaStatus(
+                                    highPriorityStart.replicaId(),
+                                    false,
+                                    "",
+                                    new PairRole.Alone()));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS))
+                    .isEqualTo(lowPriorityStart.replicaId());
         }
     }
 

@@ -74,7 +74,8 @@ class ServerStateFilesTest {
         var saved = new IncarnationFile.Entry("boot-a", new Incarnation(3), false);
         new IncarnationFile(path, LEASE_TERMS).write(saved);
         var longerTerms =
-                new LeaseTerms(Duration.ofSeconds(5), LEASE_TERMS.renewalInterval(), LEASE_TERMS.margin());
+                new LeaseTerms(
+                        Duration.ofSeconds(5), LEASE_TERMS.renewalInterval(), LEASE_TERMS.margin());
         assertThat(new IncarnationFile(path, LEASE_TERMS).conflictingLeaseTerms()).isEmpty();
         assertThat(new IncarnationFile(path, longerTerms).conflictingLeaseTerms())
                 .contains("3000/500/250ms");

@@ -161,7 +161,9 @@ class VmEntityTest {
         actions.expectMessage(new VmAction.Reserve(ALPHA, EPOCH_1, 256));
 
         var grantResult =
-                vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1)));
+                vmEntity.runCommand(
+                        new VmEntity.DeliverInput(
+                                new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1)));
 
         assertThat(grantResult.event())
                 .isInstanceOfSatisfying(
@@ -204,7 +206,8 @@ class VmEntityTest {
         vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
         actions.expectMessage(new VmAction.Reserve(ALPHA, EPOCH_1, 256));
-        vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1)));
+        vmEntity.runCommand(
+                new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1)));
 
         vmEntity.restart();
 

@@ -47,7 +47,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             throw LibvirtJobContext.refusal(
                     "libvirt on %s has no VM named '%s'. Run this on the server that has it; virsh list --all shows the names."
                             .formatted(
-                                    context.localServer(), FieldReader.toDisplayText(request.domain())));
+                                    context.localServer(),
+                                    FieldReader.toDisplayText(request.domain())));
         }
         var definition = virsh.definition(request.domain());
         try (var domain = LockedDomain.lock(definition.uuid())) {
@@ -170,7 +171,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
 
     private void refuseIfDomainIn(List<String> domains, String messagePrefix) {
         if (domains.contains(request.domain())) {
-            throw LibvirtJobContext.refusal(messagePrefix + Tool.shellQuote(request.domain()) + ".");
+            throw LibvirtJobContext.refusal(
+                    messagePrefix + Tool.shellQuote(request.domain()) + ".");
         }
     }
 
@@ -195,7 +197,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             var createRequest =
                     retainedDisks.isPresent()
                             ? retainedDisks.get().vmCreationRequest(spec)
-                            : new VmInput.Create(transfer.copyToStaging(spec, stagingDirectory), false);
+                            : new VmInput.Create(
+                                    transfer.copyToStaging(spec, stagingDirectory), false);
             context.progress().disableCancellation();
             vmMayExist = true;
             var _ = context.requestSender().apply(spec.name(), createRequest);

@@ -14,8 +14,9 @@ import java.util.Optional;
  * retained the domain's definition and disks from an earlier adoption. The retained disks can be
  * newer than libvirt's files. In that case, silently using libvirt's files would boot the VM from
  * outdated data.
+ *
  * @param choice the user's choice: {@code original} for libvirt's files, {@code kept} for the
- * retained disks, or an epoch number to select one of several retained sets
+ *     retained disks, or an epoch number to select one of several retained sets
  */
 record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) {
     /** Returns the retained disks to use, or empty to use libvirt's files. This method blocks. */
@@ -31,7 +32,8 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
         }
         var removedDefinition = domain.removedDefinition();
         // Fall back to the current name, because Belay 0.3.0 did not record former names.
-        var formerNames = domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
+        var formerNames =
+                domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
         var candidates = new ArrayList<RetainedDisks>();
         for (var name : formerNames) {
             context.orphanedDiskLookup().apply(name).orphanedDisks().stream()

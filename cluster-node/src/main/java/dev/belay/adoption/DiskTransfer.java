@@ -35,8 +35,9 @@ record DiskTransfer(LibvirtJobContext context) {
     /**
      * Decides which disks will be mirrored, and fills in their sizes. A disk keeps its libvirt path
      * until it is copied.
+     *
      * @param retainedDisks disks that Belay already has for this VM. They are used instead of the
-     * matching libvirt disks.
+     *     matching libvirt disks.
      */
     VmSpec planDisks(VmSpec spec, boolean shouldMirror, Optional<RetainedDisks> retainedDisks) {
         var disks =
@@ -174,7 +175,8 @@ record DiskTransfer(LibvirtJobContext context) {
                         .toTool()
                         .run(toolProgress -> {
                             context.progress()
-                                    .reportBytes(bytesBefore + toolProgress.processedBytes(size), total);
+                                    .reportBytes(
+                                            bytesBefore + toolProgress.processedBytes(size), total);
                             // The copy can exceed the estimated size, because small holes are
                             // written as zeros.
                             if (!disk.isFirmwareStorage()
@@ -225,7 +227,8 @@ record DiskTransfer(LibvirtJobContext context) {
     }
 
     static boolean mirrorsGuestDisks(VmSpec spec) {
-        return spec.disks().stream().anyMatch(disk -> isMirrored(disk) && !disk.isFirmwareStorage());
+        return spec.disks().stream()
+                .anyMatch(disk -> isMirrored(disk) && !disk.isFirmwareStorage());
     }
 
     private QemuImg qemuImg() {

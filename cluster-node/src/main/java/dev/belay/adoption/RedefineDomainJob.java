@@ -24,7 +24,8 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
             var virsh = Virsh.local();
             var definition = virsh.definition(adoptedDomain.uuid());
             if (DomainClaim.read(adoptedDomain.uuid())
-                            .flatMap(claim -> claim.externalEditWarning(context.localServer().value()))
+                            .flatMap(claim ->
+                                    claim.externalEditWarning(context.localServer().value()))
                             .isEmpty()
                     && definition.name().equals(adoptedDomain.domain())) {
                 throw LibvirtJobContext.refusal(
@@ -114,7 +115,8 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                     false,
                     editedDisk.bus());
         }
-        if (editedDisk.isFirmwareStorage() || (DiskTransfer.mirrorsGuestDisks(currentSpec) && index < 0)) {
+        if (editedDisk.isFirmwareStorage()
+                || (DiskTransfer.mirrorsGuestDisks(currentSpec) && index < 0)) {
             throw LibvirtJobContext.refusal(
                     "Belay has no copy of %s. To add it, release the VM on this server and adopt it again."
                             .formatted(DiskTransfer.pathOf(editedDisk)));

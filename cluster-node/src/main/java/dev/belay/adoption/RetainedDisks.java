@@ -16,20 +16,23 @@ import java.util.Optional;
 /**
  * The disk copies that remain from an earlier adoption of a libvirt domain. An adoption is a period
  * in which Belay manages the domain.
+ *
  * @param vm the VM's name during that adoption
  * @param orphanedDisks the cluster's record of these copies
  * @param originals the libvirt disks from which the copies were made, in the same order. The
- * originals lack everything that the VM wrote after they were copied.
+ *     originals lack everything that the VM wrote after they were copied.
  */
 record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> originals) {
     static RetainedDisks of(
             VmName vm, OrphanedDisks orphanedDisks, DomainDefinition formerDefinition) {
-        boolean wasMirrored = orphanedDisks.disks().stream().anyMatch(disk -> !disk.isFirmwareStorage());
+        boolean wasMirrored =
+                orphanedDisks.disks().stream().anyMatch(disk -> !disk.isFirmwareStorage());
         return new RetainedDisks(
                 vm,
                 orphanedDisks,
                 formerDefinition.disks().stream()
-                        .filter(disk -> disk.isFirmwareStorage() || (wasMirrored && !disk.readOnly()))
+                        .filter(disk ->
+                                disk.isFirmwareStorage() || (wasMirrored && !disk.readOnly()))
                         .toList());
     }
 

@@ -48,7 +48,8 @@ public final class BackgroundVerification implements AutoCloseable {
     /**
      * Waits for the verification and returns a description of the damage, if any.
      *
-     * @param progressListener called several times per second; may throw an exception to abort the wait
+     * @param progressListener called several times per second; may throw an exception to abort the
+     *     wait
      */
     public Optional<String> await(Consumer<ByteProgress> progressListener) throws IOException {
         while (true) {

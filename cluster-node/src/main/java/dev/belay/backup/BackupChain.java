@@ -49,9 +49,11 @@ public final class BackupChain {
     /**
      * Maps each backup's name to the names of its children. Unfinished backups, renamed backups and
      * backups of other VMs also count as children.
+     *
      * @throws IOException if a backup of this VM has a parent that cannot be determined
      */
-    static Map<String, Set<String>> childrenByParent(Path backupsDirectory, String vm) throws IOException {
+    static Map<String, Set<String>> childrenByParent(Path backupsDirectory, String vm)
+            throws IOException {
         var childrenByParent = new HashMap<String, Set<String>>();
         for (var backup : BackupDirectory.listIn(backupsDirectory)) {
             var manifest = backup.manifest();
@@ -60,7 +62,9 @@ public final class BackupChain {
                             ? backup.backingDirectories()
                             : manifest.flatMap(BackupManifest::parent).stream().toList();
             parents.forEach(parent ->
-                    childrenByParent.computeIfAbsent(parent, _ -> new HashSet<>()).add(backup.name()));
+                    childrenByParent
+                            .computeIfAbsent(parent, _ -> new HashSet<>())
+                            .add(backup.name()));
         }
         return childrenByParent;
     }
@@ -96,7 +100,9 @@ public final class BackupChain {
     }
 
     private static void deleteIfMarkedAndUnused(
-            BackupDirectory backup, Map<String, Set<String>> childrenByParent, Set<String> directoriesInUse)
+            BackupDirectory backup,
+            Map<String, Set<String>> childrenByParent,
+            Set<String> directoriesInUse)
             throws IOException {
         if (isMarkedRemoved(backup)
                 && childrenByParent.getOrDefault(backup.name(), Set.of()).isEmpty()
@@ -110,12 +116,16 @@ public final class BackupChain {
      * and are no longer needed.
      */
     static void delete(
-            BackupDirectory backup, Map<String, Set<String>> childrenByParent, Set<String> directoriesInUse)
+            BackupDirectory backup,
+            Map<String, Set<String>> childrenByParent,
+            Set<String> directoriesInUse)
             throws IOException {
         var parent = backup.parentBackup();
         backup.delete();
         if (parent.isPresent()) {
-            childrenByParent.getOrDefault(parent.get().name(), new HashSet<>()).remove(backup.name());
+            childrenByParent
+                    .getOrDefault(parent.get().name(), new HashSet<>())
+                    .remove(backup.name());
             deleteIfMarkedAndUnused(parent.get(), childrenByParent, directoriesInUse);
         }
     }

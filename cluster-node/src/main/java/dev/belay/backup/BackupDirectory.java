@@ -82,7 +82,8 @@ public record BackupDirectory(Path path) {
     /** Returns the manifest; empty if it is missing or invalid. */
     public Optional<BackupManifest> manifest() {
         try {
-            return Optional.ofNullable(JSON.treeToValue(readJson(MANIFEST_FILE), BackupManifest.class))
+            return Optional.ofNullable(
+                            JSON.treeToValue(readJson(MANIFEST_FILE), BackupManifest.class))
                     .filter(manifest ->
                             manifest.files().keySet().stream()
                                     .allMatch(FILE_NAME.asMatchPredicate()))
@@ -224,7 +225,8 @@ public record BackupDirectory(Path path) {
             // Skip the "flash" disk, which is the UEFI variable store and has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
                     && disk.path("sizeMiB").asText("0").equals("0")) {
-                virtualSizeBytes(image).ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
+                virtualSizeBytes(image)
+                        .ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
             }
         }
         return spec;

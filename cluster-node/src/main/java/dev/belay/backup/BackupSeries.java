@@ -83,8 +83,10 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
 
     /**
      * Returns the parent for the next backup, or empty if the next backup must start a new chain.
+     *
      * @param keepCount the retention limit, which also limits the chain length. A longer chain
-     * could not be pruned to this limit, because its newer backups depend on its oldest backups.
+     *     could not be pruned to this limit, because its newer backups depend on its oldest
+     *     backups.
      */
     Optional<BackupDirectory> findParent(Origin nextOrigin, int keepCount) throws IOException {
         int maxChainLength =
@@ -227,7 +229,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                     .map(Origin::sequence);
         }
         long index = context.recordedBackupNames().indexOf(backup.name());
-        return index < 0 ? Optional.empty() : Optional.of(index - context.recordedBackupNames().size());
+        return index < 0
+                ? Optional.empty()
+                : Optional.of(index - context.recordedBackupNames().size());
     }
 
     private static Map<String, Checksum> imageChecksums(BackupDirectory backup) {
@@ -286,8 +290,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     /**
      * Removes this VM's abandoned backups and returns their names. An abandoned backup was left
      * unfinished, for example by a server crash.
+     *
      * @param now the current time on the backup storage's clock, which also sets the files'
-     * modification times
+     *     modification times
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();

@@ -33,7 +33,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
      * Verifies every file of the backup and, if the backup is incremental, the images of its
      * ancestors.
      */
-    public static BackupVerification verify(BackupDirectory backup, Consumer<ByteProgress> progress) {
+    public static BackupVerification verify(
+            BackupDirectory backup, Consumer<ByteProgress> progress) {
         return verify(backup, progress, new HashMap<>());
     }
 
@@ -68,7 +69,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
                             files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
             files.forEach((file, checksum) ->
                     resultCache
-                            .computeIfAbsent(file, _ -> findMismatch(file, checksum, bytesReadListener))
+                            .computeIfAbsent(
+                                    file, _ -> findMismatch(file, checksum, bytesReadListener))
                             .map(problem ->
                                     file.startsWith(backup.path())
                                             ? problem

@@ -41,14 +41,18 @@ public final class BackupWriter {
     private final BackupDirectory unfinished;
     private final String vm;
     private final Instant createdAt = Instant.now();
+
     /**
      * The series that this backup joins, such as the VM's daily backups. Empty while the cluster is
      * being updated from Belay 0.2.0.
      */
     private final Optional<BackupSeries> series;
+
     private final List<String> removedBackups = new ArrayList<>();
+
     /** Identifies this backup's series and its position in that series. */
     private Optional<BackupManifest.Origin> origin;
+
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
 
@@ -116,6 +120,7 @@ public final class BackupWriter {
     /**
      * Verifies the parent and its ancestors, and falls back to a full backup if any of them is
      * damaged. This method may run on another thread.
+     *
      * @return the reason for the fallback, if any
      */
     public Optional<String> verifyParent(Consumer<ByteProgress> progress) {
@@ -189,7 +194,8 @@ public final class BackupWriter {
      */
     public void touch() {
         var _ =
-                unfinished.path()
+                unfinished
+                        .path()
                         .resolve(BackupDirectory.MANIFEST_FILE)
                         .toFile()
                         .setLastModified(System.currentTimeMillis());
@@ -212,11 +218,14 @@ public final class BackupWriter {
      * Writes the specification and the checksums, and gives the directory its final name. The
      * backup is durable when this method returns.
      */
-    public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress) throws IOException {
+    public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress)
+            throws IOException {
         var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
         unfinished.writeJson(BackupDirectory.SPEC_FILE, unfinished.specWithImagePaths(spec, path));
         var files =
-                Stream.concat(unfinished.imageNames().stream(), Stream.of(BackupDirectory.SPEC_FILE))
+                Stream.concat(
+                                unfinished.imageNames().stream(),
+                                Stream.of(BackupDirectory.SPEC_FILE))
                         .map(unfinished.path()::resolve)
                         .toList();
         var blockListener =

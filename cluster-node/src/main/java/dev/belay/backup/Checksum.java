@@ -37,7 +37,8 @@ public record Checksum(long bytes, String sha256) {
     /**
      * Returns a listener that adds up block lengths and reports the running total after each block.
      */
-    public static LongConsumer cumulativeProgress(long totalBytes, Consumer<ByteProgress> onProgress) {
+    public static LongConsumer cumulativeProgress(
+            long totalBytes, Consumer<ByteProgress> onProgress) {
         var bytesRead = new AtomicLong();
         return blockLength ->
                 onProgress.accept(new ByteProgress(bytesRead.addAndGet(blockLength), totalBytes));

@@ -58,7 +58,8 @@ public final class LocalBackupStore implements BackupStore {
     }
 
     @Override
-    public CompletionStage<List<ListedBackup>> list(VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories) {
+    public CompletionStage<List<ListedBackup>> list(
+            VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories) {
         var ids = List.of(spaceSeparatedVmIds.split(" ", -1));
         return runInBackground(() -> {
             var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
@@ -114,11 +115,16 @@ public final class LocalBackupStore implements BackupStore {
     }
 
     private void verify(BackupDirectory backup, ProgressJob job) throws IOException {
-        admission.run(backup.restoredSizeBytes(), job::reportWaiting, () -> requireIntact(backup, job));
+        admission.run(
+                backup.restoredSizeBytes(), job::reportWaiting, () -> requireIntact(backup, job));
         var spec = backup.specWithImagePaths(backup.specification().orElseThrow(), backup.path());
         job.send(
                 ProgressLine.succeeded(
-                        Map.of("restoredBytes", backup.restoredSizeBytes(), "specification", spec)));
+                        Map.of(
+                                "restoredBytes",
+                                backup.restoredSizeBytes(),
+                                "specification",
+                                spec)));
     }
 
     /**
@@ -131,7 +137,8 @@ public final class LocalBackupStore implements BackupStore {
                         Optional.of(
                                         String.join(
                                                 "; ",
-                                                BackupVerification.verify(backup, progress).problems()))
+                                                BackupVerification.verify(backup, progress)
+                                                        .problems()))
                                 .filter(text -> !text.isEmpty()))) {
             var damage = verification.await(bytes -> job.reportBytes(bytes.done(), bytes.total()));
             if (damage.isPresent()) {

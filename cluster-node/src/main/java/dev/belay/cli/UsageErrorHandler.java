@@ -16,9 +16,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
 final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
      * A suggestion for unknown subcommands of a command group.
+     *
      * @param foreignNames the unsupported names that trigger this suggestion, separated by spaces
      * @param replacement the equivalent subcommand, or a full sentence if there is no equivalent. A
-     * value that contains "belay " is treated as a sentence.
+     *     value that contains "belay " is treated as a sentence.
      */
     private record Suggestion(String group, String foreignNames, String replacement) {}
 

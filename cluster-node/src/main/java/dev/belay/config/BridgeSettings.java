@@ -38,7 +38,8 @@ public final class BridgeSettings {
     }
 
     static void check(Config config, ConfigErrors errors) {
-        checkPerBridgeSetting(config, UPLINKS_KEY, "a NIC name", NIC_NAME.asMatchPredicate(), errors);
+        checkPerBridgeSetting(
+                config, UPLINKS_KEY, "a NIC name", NIC_NAME.asMatchPredicate(), errors);
         checkPerBridgeSetting(config, GATEWAYS_KEY, "an IPv4 address", HostAddress::isIpv4, errors);
     }
 

@@ -12,9 +12,10 @@ import java.util.regex.Pattern;
  * Validates a duration setting. HOCON reads a number without a unit as milliseconds. For
  * compatibility with earlier Belay versions, such a number is accepted if it is plausible as
  * milliseconds.
+ *
  * @param minUnitlessMillis the smallest positive number that is accepted without a unit
  * @param requiresWholeSeconds whether a number without a unit must also be a multiple of 1000. This
- * rejects 3600, which was probably meant as seconds.
+ *     rejects 3600, which was probably meant as seconds.
  */
 record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
         implements SettingType {

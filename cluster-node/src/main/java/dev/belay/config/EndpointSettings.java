@@ -68,7 +68,9 @@ final class EndpointSettings {
             return Optional.empty();
         }
         return certificateFile.flatMap(file ->
-                loadOrRecordError(CERTIFICATE, () -> ServerCertificate.loadSslContext(file, keyFile.orElseThrow())));
+                loadOrRecordError(
+                        CERTIFICATE,
+                        () -> ServerCertificate.loadSslContext(file, keyFile.orElseThrow())));
     }
 
     private Optional<Path> configuredFile(String setting) {

@@ -36,9 +36,10 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
 
     /**
      * Reads the agents and collects any errors.
+     *
      * @param nodes the cluster's nodes, or empty if the node list is invalid
      * @param hasStaticNodeList whether the configuration lists the nodes. If true, server names are
-     * checked for typos. If false, an unknown name may belong to a server that joins later.
+     *     checked for typos. If false, an unknown name may belong to a server that joins later.
      */
     static FenceAgents read(
             Config config,
@@ -170,7 +171,8 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
             // getString preserves a number's original text, so 0123 does not become 123.
             var value = isScalar ? config.getString(optionPath) : "";
             if (!isScalar || value.lines().count() > 1) {
-                errors.add(entry.getValue().origin(), optionPath + ": must be a single-line string");
+                errors.add(
+                        entry.getValue().origin(), optionPath + ": must be a single-line string");
             }
             options.put(entry.getKey(), value);
         }

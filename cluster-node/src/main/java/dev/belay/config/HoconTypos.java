@@ -49,8 +49,10 @@ final class HoconTypos {
     private final ConfigErrors silentErrors = new ConfigErrors("");
     private final ConfigErrors syntaxErrors = new ConfigErrors("");
     private final Deque<OpenBracket> openBrackets = new ArrayDeque<>();
+
     /** The words and quoted strings of the key or value that is being read. */
     private final List<Token> pendingTokens = new ArrayList<>();
+
     private String key = "";
     private boolean isAfterSeparator;
 
@@ -113,7 +115,8 @@ final class HoconTypos {
         if (isInObject && !isAfterSeparator && pendingTokens.isEmpty()) {
             syntaxErrors.add(openBrackets.pop().line(), "unclosed {");
         } else if (openBrackets.isEmpty() && !isAfterSeparator && token.isSymbol("[")) {
-            syntaxErrors.add(token.lineNumber(), "unexpected [; all settings must be inside belay { … }");
+            syntaxErrors.add(
+                    token.lineNumber(), "unexpected [; all settings must be inside belay { … }");
         }
         openBrackets.push(
                 new OpenBracket(
@@ -160,7 +163,8 @@ final class HoconTypos {
         }
         var lastWord = pendingTokens.isEmpty() ? token : pendingTokens.getLast();
         if (pendingTokens.size() > 1 && !lastWord.isAdjacentToPrevious()) {
-            syntaxErrors.add(token.lineNumber(), "missing comma before '%s'".formatted(lastWord.text()));
+            syntaxErrors.add(
+                    token.lineNumber(), "missing comma before '%s'".formatted(lastWord.text()));
             pendingTokens.removeLast();
             checkValue();
             key = lastWord.text();
@@ -175,7 +179,10 @@ final class HoconTypos {
         var lastWord = pendingTokens.isEmpty() ? token : pendingTokens.getLast();
         boolean isDeliberateComment =
                 NUMBER_OR_BOOLEAN.matcher(lastWord.text()).matches() && !isFenceAgentOption();
-        if (isInValue() && token.isAdjacentToPrevious() && lastWord.kind() == Kind.WORD && !isDeliberateComment) {
+        if (isInValue()
+                && token.isAdjacentToPrevious()
+                && lastWord.kind() == Kind.WORD
+                && !isDeliberateComment) {
             silentErrors.add(
                     token.lineNumber(),
                     needsQuotesMessage(

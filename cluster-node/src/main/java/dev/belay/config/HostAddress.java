@@ -103,7 +103,8 @@ public final class HostAddress {
     private static Optional<String> validate(String text, String portHint) {
         var portMatcher = WITH_PORT.matcher(text);
         if (portMatcher.matches()) {
-            return Optional.of("use %s without a port; %s".formatted(portMatcher.group(1), portHint));
+            return Optional.of(
+                    "use %s without a port; %s".formatted(portMatcher.group(1), portHint));
         }
         var netmaskMatcher = WITH_NETMASK.matcher(text);
         if (netmaskMatcher.matches()) {

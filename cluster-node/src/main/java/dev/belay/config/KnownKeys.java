@@ -80,7 +80,10 @@ final class KnownKeys {
                 "calm.freeze-window",
                 "detour.trust-after",
                 "lease.duration");
-        register(DurationSetting.typicallySeconds(), "membership.confirm-refused", "membership.absent");
+        register(
+                DurationSetting.typicallySeconds(),
+                "membership.confirm-refused",
+                "membership.absent");
         register(
                 DurationSetting.withMinUnitlessMillis(100),
                 "cluster.look-before-founding",

@@ -14,6 +14,7 @@ import java.util.function.Function;
  * Reports an error if this node's host name resolves to a loopback address, which other machines
  * cannot reach. The mistake is common, because Debian's installer maps the host name to 127.0.1.1
  * in /etc/hosts. A cluster in which all nodes use loopback addresses is accepted.
+ *
  * @param lookup resolves a name; returns empty if the name is unknown or the lookup times out
  */
 record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
@@ -42,7 +43,8 @@ record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
         if (directory.nodes().size() == 1 || hasLiteralIp(self) || !resolvesToLoopback(self)) {
             return Optional.empty();
         }
-        boolean isSingleMachineCluster = directory.nodes().stream().allMatch(this::resolvesToLoopback);
+        boolean isSingleMachineCluster =
+                directory.nodes().stream().allMatch(this::resolvesToLoopback);
         return isSingleMachineCluster
                 ? Optional.empty()
                 : Optional.of(

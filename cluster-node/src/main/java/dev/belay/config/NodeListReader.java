@@ -50,7 +50,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
      */
     Optional<SavedMembers> savedMembers() {
         var nodesValue = config.getValue(NODES_KEY);
-        if (nodesValue.valueType() != ConfigValueType.LIST || !config.getList(NODES_KEY).isEmpty()) {
+        if (nodesValue.valueType() != ConfigValueType.LIST
+                || !config.getList(NODES_KEY).isEmpty()) {
             return Optional.empty();
         }
         try {
@@ -123,7 +124,9 @@ record NodeListReader(Config config, ConfigErrors errors) {
             return Optional.empty();
         }
         boolean isValid =
-                checkNodeAndVoterCounts(entries) & checkUnique(entries) & checkLoopbackAddresses(entries);
+                checkNodeAndVoterCounts(entries)
+                        & checkUnique(entries)
+                        & checkLoopbackAddresses(entries);
         var nodes = entries.stream().map(Entry::node).toList();
         return hasName
                 ? findSelf(nodes).filter(_ -> isValid).map(self -> new NodeDirectory(self, nodes))
@@ -163,7 +166,9 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 isValid = false;
             }
         }
-        return isValid ? Optional.of(new Entry(toNode(nodeConfig, fields), value)) : Optional.empty();
+        return isValid
+                ? Optional.of(new Entry(toNode(nodeConfig, fields), value))
+                : Optional.empty();
     }
 
     private Node toNode(Config nodeConfig, Map<String, String> fields) {
@@ -188,7 +193,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
         }
     }
 
-    private static Optional<String> validateField(Config nodeConfig, String key, ConfigValue value) {
+    private static Optional<String> validateField(
+            Config nodeConfig, String key, ConfigValue value) {
         if (!ALLOWED_KEYS.contains(key)) {
             return Optional.of(
                     "unknown node setting '%s'%s".formatted(key, hintForUnknownKey(key)));
@@ -269,7 +275,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 errors.add(
                         entry.source().origin(),
                         "%s: two nodes have the %s %s"
-                                .formatted(NODES_KEY, fieldName, HostAddress.withoutBrackets(value)));
+                                .formatted(
+                                        NODES_KEY, fieldName, HostAddress.withoutBrackets(value)));
                 isValid = false;
             }
             seen.add(value);
@@ -292,7 +299,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 errors.add(
                         entry.source().origin(),
                         "%s: %s is a loopback address. Use the address of %s on the cluster network"
-                                .formatted(NODES_KEY, entry.node().address(), entry.node().name())));
+                                .formatted(
+                                        NODES_KEY, entry.node().address(), entry.node().name())));
         return loopbackEntries.isEmpty();
     }
 

@@ -20,10 +20,11 @@ import java.util.Optional;
 /**
  * A node's local copy of the cluster's member list. The node needs this copy at startup, before it
  * can read the authoritative list in the journal (the cluster's Raft log).
+ *
  * @param isFounding whether this node is creating the cluster and has not yet written the list to
- * the journal (JSON key "founds")
+ *     the journal (JSON key "founds")
  * @param raftId this node's current Raft ID, which may differ from its ID in {@code nodes}; empty
- * if the node is not a voter (JSON key "vote")
+ *     if the node is not a voter (JSON key "vote")
  * @param revision the number of changes to the list before this copy was made (JSON key "changes")
  */
 public record SavedMembers(

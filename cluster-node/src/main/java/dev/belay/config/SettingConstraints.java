@@ -74,7 +74,9 @@ record SettingConstraints(Config config, ConfigErrors errors) {
         var dataDir = Path.of(config.getString("belay.node.data-dir")).toAbsolutePath().normalize();
         if (!disksDir.isAbsolute()) {
             errors.add(
-                    config, key, "must be an absolute path, not " + ConfigErrors.quote(configuredPath));
+                    config,
+                    key,
+                    "must be an absolute path, not " + ConfigErrors.quote(configuredPath));
         } else if (dataDir.startsWith(disksDir.normalize())) {
             errors.add(
                     config,

@@ -73,7 +73,8 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
      *
      * @param forwardingDelayOf returns how long STP blocks a new port on the named bridge
      */
-    static List<Finding> evaluateBridges(BridgeView view, Function<String, Duration> forwardingDelayOf) {
+    static List<Finding> evaluateBridges(
+            BridgeView view, Function<String, Duration> forwardingDelayOf) {
         var bridges =
                 view.bridgeNames().stream()
                         .filter(name -> !TapNames.isOwnedByBelay(name))

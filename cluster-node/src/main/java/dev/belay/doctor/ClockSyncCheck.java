@@ -32,6 +32,7 @@ final class ClockSyncCheck implements Check {
 
     /**
      * Evaluates the output of timedatectl and chronyc.
+     *
      * @param timedatectlOutput "yes" (synchronized), "no", or empty if the command failed
      * @param chronyOutput the tracking report, with a line such as {@code Leap status : Normal}
      */

@@ -103,7 +103,9 @@ public final class DoctorCommand implements Callable<Integer> {
         if (context.isServer()) {
             checks.add(new ProcessPrivileges.PrivilegeCheck());
             checks.add(new KernelVersionCheck());
-            checks.add(new VirtualizationCheck(context.qemuSettings(), settings.settingThatRequiresKvm()));
+            checks.add(
+                    new VirtualizationCheck(
+                            context.qemuSettings(), settings.settingThatRequiresKvm()));
             checks.add(new ConfinementCheck(context.qemuSettings()));
             checks.add(new TunDeviceCheck());
             checks.add(new LibvirtCheck(context.qemuSettings().serverName()));
@@ -117,7 +119,8 @@ public final class DoctorCommand implements Callable<Integer> {
                                             .get()
                                             .map(node -> node.path("qemu").textValue())));
             checks.add(new LockstepCheck(installation, localNodeStatus));
-            var bridgeCheck = new BridgeCheck(TapNames.of(context.qemuSettings()), settings.uplinks());
+            var bridgeCheck =
+                    new BridgeCheck(TapNames.of(context.qemuSettings()), settings.uplinks());
             checks.add(bridgeCheck);
             checks.add(new BridgeFirewallCheck(bridgeCheck::clientFacingBridges));
             checks.add(new MemoryCheck(context.vmMemoryCapacityMiB()));

@@ -31,12 +31,13 @@ record DoctorContext(
 
     /**
      * The node's ports. All except the HTTP port are bound to its cluster address.
+     *
      * @param journal the port of the Raft log
      * @param liveness the port on which other nodes check that the node process is alive
-     * ("lifeline" in the settings)
+     *     ("lifeline" in the settings)
      * @param replicaLiveness the equivalent for VM processes; open only while VMs run
      * @param uplinkFailover the UDP port that tunnels VM traffic when a client-facing NIC fails
-     * ("detour" in the settings)
+     *     ("detour" in the settings)
      */
     record Ports(
             int cluster,
@@ -132,7 +133,9 @@ record DoctorContext(
                 settings.vmMemoryCapacityMiB(),
                 ports,
                 localApiUri(
-                        settings.httpEndpoint().scheme(), settings.httpEndpoint().address(), ports.http()),
+                        settings.httpEndpoint().scheme(),
+                        settings.httpEndpoint().address(),
+                        ports.http()),
                 isConfigured,
                 List.copyOf(configFindings));
     }

@@ -5,6 +5,7 @@ import java.util.Locale;
 /**
  * A result of a {@link Check}. The strings may contain file content or program output, so each is
  * reduced to one line without control characters.
+ *
  * @param subject a short label for the thing that was checked
  * @param remedy how to fix the problem, or empty if there is no problem
  */

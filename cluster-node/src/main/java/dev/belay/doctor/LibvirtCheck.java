@@ -32,7 +32,9 @@ record LibvirtCheck(String server) implements Check {
                     Finding.good(
                             subject(),
                             "libvirt %s is responding; %d of its VMs are adopted."
-                                    .formatted(virsh.requireSupportedVersion(false), adoptedVms.size())));
+                                    .formatted(
+                                            virsh.requireSupportedVersion(false),
+                                            adoptedVms.size())));
         } catch (HypervisorException e) {
             return List.of(cannotRunVmsFinding(String.valueOf(e.getMessage())));
         }

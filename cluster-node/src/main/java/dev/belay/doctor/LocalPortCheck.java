@@ -198,7 +198,9 @@ record LocalPortCheck(DoctorContext context) implements Check {
         boolean isAnyPortUsedByBelay = false;
         for (var requiredPort : requiredPorts) {
             for (var conflict :
-                    openPorts.stream().filter(openPort -> openPort.conflictsWith(requiredPort)).toList()) {
+                    openPorts.stream()
+                            .filter(openPort -> openPort.conflictsWith(requiredPort))
+                            .toList()) {
                 if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
                     isAnyPortUsedByBelay = true;
                 } else if (!conflict.owners().isEmpty() || !requiredPort.protocol().equals("udp")) {
@@ -213,7 +215,9 @@ record LocalPortCheck(DoctorContext context) implements Check {
             return findings.stream().distinct().toList();
         }
         var portList =
-                requiredPorts.stream().map(requiredPort -> Integer.toString(requiredPort.port())).collect(joining(", "));
+                requiredPorts.stream()
+                        .map(requiredPort -> Integer.toString(requiredPort.port()))
+                        .collect(joining(", "));
         return List.of(
                 Finding.good(
                         SUBJECT,
@@ -223,7 +227,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
                                 .formatted(portList)));
     }
 
-    private static Finding portInUseFinding(RequiredPort requiredPort, List<Owner> owners, boolean isRoot) {
+    private static Finding portInUseFinding(
+            RequiredPort requiredPort, List<Owner> owners, boolean isRoot) {
         var subject = "port " + requiredPort.port();
         if (owners.isEmpty() && !isRoot) {
             return Finding.unknown(

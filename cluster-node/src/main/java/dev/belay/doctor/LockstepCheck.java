@@ -10,9 +10,11 @@ import java.util.function.Supplier;
 /**
  * Reports whether this server has passed the lockstep self-test. This check only reads the result
  * and never runs the self-test.
+ *
  * @param localNodeStatus supplies the local node's status from the API, if the node is running
  */
-record LockstepCheck(QemuInstallation qemuInstallation, Supplier<Optional<JsonNode>> localNodeStatus)
+record LockstepCheck(
+        QemuInstallation qemuInstallation, Supplier<Optional<JsonNode>> localNodeStatus)
         implements Check {
     private static final String SUBJECT = "lockstep";
 

@@ -41,6 +41,7 @@ record MemoryCheck(long memoryForVmsMiB) implements Check {
                                 .formatted(totalMiB, memoryForVmsMiB),
                         "Add memory, or use this machine as a witness.")
                 : Finding.good(
-                        SUBJECT, "%d MiB total, %d MiB for VMs.".formatted(totalMiB, memoryForVmsMiB));
+                        SUBJECT,
+                        "%d MiB total, %d MiB for VMs.".formatted(totalMiB, memoryForVmsMiB));
     }
 }

@@ -36,8 +36,9 @@ record MtuCheck(List<Node> otherNodes, int port) implements Check {
 
     /**
      * The result of probing a node.
+     *
      * @param smallDelivered whether small packets arrived. If large packets are lost, small packets
-     * are tried again to confirm that the node is still reachable.
+     *     are tried again to confirm that the node is still reachable.
      * @param mtu the size of the large packets in bytes
      */
     record ProbeResult(boolean smallDelivered, boolean largeDelivered, int mtu) {}

@@ -13,6 +13,7 @@ import java.util.Properties;
 
 /**
  * Warns if Belay has not been tested with the installed QEMU or Java version.
+ *
  * @param installation the local QEMU, or empty on a witness
  */
 record TestedVersionsCheck(Optional<QemuInstallation> installation) implements Check {

@@ -66,7 +66,8 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                 .map(check ->
                         check.bootAndFindFailure()
                                 .map(reason -> brokenKvmFinding(reason, settingThatRequiresKvm))
-                                .orElseGet(() -> evaluateDeviceAccess(state, settingThatRequiresKvm)))
+                                .orElseGet(
+                                        () -> evaluateDeviceAccess(state, settingThatRequiresKvm)))
                 .orElse(
                         Finding.unknown(
                                 SUBJECT,

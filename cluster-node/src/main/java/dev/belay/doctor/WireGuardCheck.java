@@ -7,6 +7,7 @@ import java.util.List;
 /**
  * Checks whether this machine can encrypt cluster traffic. Warns if only the slower userspace
  * implementation of WireGuard is available.
+ *
  * @param program the userspace implementation, as configured in {@code belay.tunnel.program}
  */
 record WireGuardCheck(String program) implements Check {

@@ -20,8 +20,9 @@ import org.apache.pekko.actor.typed.ActorSystem;
 /**
  * The services that a running node provides to features. HTTP handlers get only an {@link
  * ApiContext}.
+ *
  * @param isCaughtUp whether this node has read all events that were committed before the node
- * started
+ *     started
  * @param inspector empty on a witness
  */
 public record NodeContext(

@@ -13,9 +13,10 @@ import java.util.concurrent.TimeUnit;
  * One invocation of a fence agent, the external program that powers off a server. By the
  * ClusterLabs convention, the agent reads {@code key=value} lines from standard input and reports
  * the result in its exit status. The last input line specifies the action.
+ *
  * @param exitStatus empty if the agent timed out and was killed
  * @param output the agent's output. Read it with {@link #awaitOutput}, which has a timeout, because
- * a leftover child process can keep the stream open.
+ *     a leftover child process can keep the stream open.
  */
 record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<String> output) {
     /** The longest expected output is an agent's XML metadata, which is far below this limit. */

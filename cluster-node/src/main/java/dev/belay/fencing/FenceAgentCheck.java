@@ -61,9 +61,7 @@ public final class FenceAgentCheck {
                 if (rejectionReason.isPresent()) {
                     return Result.failure(rejectionReason.get());
                 }
-                if (agentMetadata
-                        .filter(info -> info.actions().contains("status"))
-                        .isEmpty()) {
+                if (agentMetadata.filter(info -> info.actions().contains("status")).isEmpty()) {
                     return Result.NOT_TESTED;
                 }
             }

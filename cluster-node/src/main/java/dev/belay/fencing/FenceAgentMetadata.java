@@ -60,6 +60,7 @@ public final class FenceAgentMetadata {
     /**
      * Returns why the program cannot be trusted, or empty if no reason is known. A program that
      * prints no metadata, or times out, is assumed to be the operator's own script and is trusted.
+     *
      * @throws IOException if the program cannot be started
      */
     Optional<String> rejectionReason(String program, Duration timeout)

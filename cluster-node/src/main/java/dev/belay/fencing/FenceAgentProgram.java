@@ -32,8 +32,10 @@ public final class FenceAgentProgram implements FenceAgent {
     private static final Duration METADATA_TIMEOUT = Duration.ofSeconds(5);
 
     private final Map<ServerName, FenceAgentSettings> agents;
+
     /** Rejects programs whose metadata shows that they are unsuitable for power fencing. */
     private final FenceAgentMetadata metadata;
+
     private final FenceAgentLock lock;
 
     /**

@@ -2,8 +2,8 @@ package dev.belay.http;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.Accounts.Identity;
-import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SpecPermissions;
 import dev.belay.http.Problem.Code;
@@ -19,12 +19,13 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
  * The sender of an API request.
+ *
  * @param name the name that appears in audit events
  * @param isUnrestricted whether permission checks are skipped, as they are for the local root user
- * and on a node that requires no authentication
+ *     and on a node that requires no authentication
  * @param address the address of the client machine
  * @param authMethod the login or token that authenticated the caller; empty if no credentials were
- * needed
+ *     needed
  * @param expiresAt when those credentials expire
  */
 public record Caller(
@@ -83,7 +84,8 @@ public record Caller(
     }
 
     public Caller withExpiry(Instant expiry) {
-        return new Caller(name, permissions, isUnrestricted, address, authMethod, Optional.of(expiry));
+        return new Caller(
+                name, permissions, isUnrestricted, address, authMethod, Optional.of(expiry));
     }
 
     public Caller withAddress(String remoteAddress) {
@@ -96,8 +98,7 @@ public record Caller(
     }
 
     public AuditRecord auditEventForType(Class<?> requestType) {
-        return new AuditRecord(
-                Instant.now(), name, address, authMethod, WireNames.of(requestType));
+        return new AuditRecord(Instant.now(), name, address, authMethod, WireNames.of(requestType));
     }
 
     public boolean isAnonymousViewer() {
@@ -159,7 +160,8 @@ public record Caller(
             VmSpec spec, Optional<VmSpec> currentSpec, List<VmSpec> accessibleVms) {
         requireAccess(spec.name());
         spec.startAfter().stream()
-                .filter(vm -> currentSpec.filter(current -> current.startAfter().contains(vm)).isEmpty())
+                .filter(vm ->
+                        currentSpec.filter(current -> current.startAfter().contains(vm)).isEmpty())
                 .forEach(this::requireAccess);
         var denial = SpecPermissions.check(permissions, spec, currentSpec, accessibleVms);
         if (denial.isPresent()) {

@@ -79,9 +79,7 @@ public final class HandlerGroup {
      */
     public static <T> T await(CompletionStage<T> stage) {
         var future = stage.toCompletableFuture();
-        return future.isDone()
-                ? Await.result(future)
-                : callBlocking(() -> Await.result(future));
+        return future.isDone() ? Await.result(future) : callBlocking(() -> Await.result(future));
     }
 
     /** Waits for the stage's result until the timeout. A timeout does not cancel the stage. */
@@ -125,7 +123,8 @@ public final class HandlerGroup {
      * Processes the items in parallel, starting them in list order, and waits for all of them.
      * Returns each item's result or failure as a completed future.
      */
-    public static <A, B> List<CompletableFuture<B>> runAllToCompletion(List<A> items, Function<A, B> work) {
+    public static <A, B> List<CompletableFuture<B>> runAllToCompletion(
+            List<A> items, Function<A, B> work) {
         var outcomes = new ArrayList<CompletableFuture<B>>();
         for (var item : items) {
             var started = new CompletableFuture<Boolean>();

@@ -116,7 +116,10 @@ public final class HttpApi extends AllDirectives {
                                 Code.UNKNOWN_PATH,
                                 "Path not found",
                                 "Available paths: %s. The OpenAPI document describes them all. The web console is at /."
-                                        .formatted(String.join(", ", RouteTable.pathsWithoutParameters()))))
+                                        .formatted(
+                                                String.join(
+                                                        ", ",
+                                                        RouteTable.pathsWithoutParameters()))))
                 .handleAll(
                         MethodRejection.class,
                         rejections ->

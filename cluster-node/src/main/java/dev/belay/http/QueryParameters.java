@@ -9,8 +9,9 @@ import java.util.OptionalLong;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * A request's query parameters. {@link #parseAndValidate} rejects unknown parameters, so that a typo is not
- * silently ignored. Handlers that take no parameters call {@link #parseAndValidate} only for this check.
+ * A request's query parameters. {@link #parseAndValidate} rejects unknown parameters, so that a
+ * typo is not silently ignored. Handlers that take no parameters call {@link #parseAndValidate}
+ * only for this check.
  */
 public record QueryParameters(Map<String, List<String>> values) {
     public static QueryParameters parseAndValidate(HttpRequest request, String... allowed) {

@@ -38,6 +38,8 @@ public final class Reauthentication {
 
     /** Rechecks the request's credentials. Returns false if no check is attached. */
     public static boolean isAuthenticated(HttpRequest request) {
-        return request.getAttribute(CHECK_ATTRIBUTE).filter(BooleanSupplier::getAsBoolean).isPresent();
+        return request.getAttribute(CHECK_ATTRIBUTE)
+                .filter(BooleanSupplier::getAsBoolean)
+                .isPresent();
     }
 }

@@ -53,10 +53,7 @@ public record ReplyAwaiter(Duration timeout) {
             log.warn("{} -> outcome unknown", request.description(), e);
             throw new ProblemException(outcomeUnknown(request, e));
         }
-        log.info(
-                "{} -> {}",
-                request.description(),
-                reply instanceof Reply.Done ? "done" : reply);
+        log.info("{} -> {}", request.description(), reply instanceof Reply.Done ? "done" : reply);
         return getOrThrow(reply, toProblem);
     }
 
@@ -91,8 +88,7 @@ public record ReplyAwaiter(Duration timeout) {
         return logAndUnwrap(request, () -> HandlerGroup.await(reply), toProblem);
     }
 
-    public static <S> S getOrThrow(
-            Reply<S> reply, Function<Reply.Refused<S>, Problem> toProblem) {
+    public static <S> S getOrThrow(Reply<S> reply, Function<Reply.Refused<S>, Problem> toProblem) {
         return switch (reply) {
             case Reply.Done<S>(var state) -> state;
             case Reply.Refused<S> refusal -> throw new ProblemException(toProblem.apply(refusal));

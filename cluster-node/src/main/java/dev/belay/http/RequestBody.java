@@ -24,6 +24,7 @@ public final class RequestBody {
 
     /**
      * Parses the body as an object, and rejects any field that {@code parser} does not read.
+     *
      * @param expectedFields a description of the fields, for error messages
      */
     public static <T> T read(

@@ -136,7 +136,8 @@ public final class RouteTable extends AllDirectives {
     }
 
     /** Adds a handler whose first argument is the {@code {name}} path parameter. */
-    public void onWithPathParameter(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
+    public void onWithPathParameter(
+            String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
         on(operationId, request -> handler.apply(nameParameter(request), request));
     }
 

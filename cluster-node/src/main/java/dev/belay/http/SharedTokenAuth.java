@@ -70,6 +70,7 @@ public final class SharedTokenAuth {
 
     /**
      * Returns the error response for an unauthenticated request.
+     *
      * @param hasAccounts whether the cluster has user accounts
      */
     public static Problem unauthorized(boolean sentInvalidCredentials, boolean hasAccounts) {

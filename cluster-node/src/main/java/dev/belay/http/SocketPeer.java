@@ -33,6 +33,7 @@ public final class SocketPeer {
 
     private final InetSocketAddress clientAddress;
     private final InetSocketAddress serverAddress;
+
     /** This process's directory in {@code /proc}. */
     private final Path procDirectory;
 

@@ -98,8 +98,16 @@ public final class TaskRegistry {
      * in the background.
      */
     public HttpResponse trackAndRespond(
-            HttpRequest request, String title, Optional<VmName> vm, Source<ProgressLine, ?> progressLines) {
-        var trackedLines = track(RouteTable.findOperation(request).orElseThrow().id(), title, vm, progressLines);
+            HttpRequest request,
+            String title,
+            Optional<VmName> vm,
+            Source<ProgressLine, ?> progressLines) {
+        var trackedLines =
+                track(
+                        RouteTable.findOperation(request).orElseThrow().id(),
+                        title,
+                        vm,
+                        progressLines);
         if (request.getHeader("Prefer")
                 .filter(header -> header.value().contains("respond-async"))
                 .isEmpty()) {
@@ -118,9 +126,13 @@ public final class TaskRegistry {
      * each progress line.
      */
     public Source<ProgressLine, Task> track(
-            String operationId, String title, Optional<VmName> vm, Source<ProgressLine, ?> progressLines) {
+            String operationId,
+            String title,
+            Optional<VmName> vm,
+            Source<ProgressLine, ?> progressLines) {
         long id = nextId();
-        return progressLines.viaMat(KillSwitches.single(), Keep.right())
+        return progressLines
+                .viaMat(KillSwitches.single(), Keep.right())
                 .mapMaterializedValue(killSwitch ->
                         register(
                                 new Task(
@@ -210,12 +222,14 @@ public final class TaskRegistry {
             var warning =
                     Source.from(progress.warning().map(ProgressLine::ofWarning).stream().toList());
             var secondStream =
-                    HandlerGroup.<Source<ProgressLine, ?>>supplyAsync(() -> startSecond.apply(progress))
+                    HandlerGroup.<Source<ProgressLine, ?>>supplyAsync(
+                                    () -> startSecond.apply(progress))
                             .exceptionally(TaskRegistry::errorStream);
             return warning.concat(
                     Source.completionStage(secondStream)
                             .flatMapConcat(progressLines ->
-                                    progressLines.mapMaterializedValue(_ -> NotUsed.getInstance())));
+                                    progressLines.mapMaterializedValue(
+                                            _ -> NotUsed.getInstance())));
         });
     }
 

@@ -42,10 +42,12 @@ final class HardwareMapper {
     }
 
     static void checkLimits(ForeignVm sourceVm) {
-        int reservedDiskCount = (sourceVm.firmware() == Firmware.UEFI_SECURE ? 1 : 0) + (sourceVm.tpm() ? 1 : 0);
+        int reservedDiskCount =
+                (sourceVm.firmware() == Firmware.UEFI_SECURE ? 1 : 0) + (sourceVm.tpm() ? 1 : 0);
         int maxDisks = SpecReader.MAX_DISKS - reservedDiskCount;
         if (sourceVm.disks().size() > maxDisks) {
-            var reason = reservedDiskCount == 0 ? "" : ", because Secure Boot and a TPM use one each";
+            var reason =
+                    reservedDiskCount == 0 ? "" : ", because Secure Boot and a TPM use one each";
             throw limitExceeded(
                     sourceVm,
                     sourceVm.disks().size() + " disks",
@@ -61,7 +63,10 @@ final class HardwareMapper {
         }
         if (sourceVm.cpus() < 1 || sourceVm.cpus() > SpecReader.MAX_CPUS) {
             throw limitExceeded(
-                    sourceVm, sourceVm.cpus() + " CPUs", "1 to " + SpecReader.MAX_CPUS, "Change the CPU count");
+                    sourceVm,
+                    sourceVm.cpus() + " CPUs",
+                    "1 to " + SpecReader.MAX_CPUS,
+                    "Change the CPU count");
         }
         if (sourceVm.memoryMiB() < SpecReader.MIN_MEMORY_MIB
                 || sourceVm.memoryMiB() > SpecReader.MAX_MEMORY_MIB) {
@@ -89,7 +94,8 @@ final class HardwareMapper {
 
     private static ImportException limitExceeded(
             ForeignVm sourceVm, String actual, String limit, String remedy) {
-        var subject = sourceVm.name().map(text -> "VM " + DescriptionValues.quote(text)).orElse("The VM");
+        var subject =
+                sourceVm.name().map(text -> "VM " + DescriptionValues.quote(text)).orElse("The VM");
         return new ImportException(
                 "%s has %s, but Belay supports %s.".formatted(subject, actual, limit),
                 remedy + " at the source, and export the VM again.");

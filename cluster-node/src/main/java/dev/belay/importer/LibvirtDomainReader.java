@@ -78,7 +78,8 @@ final class LibvirtDomainReader {
                     ImportWarnings.serialPort(target));
         }
         builder.warnIf(devices.hasChild("filesystem"), ImportWarnings.SHARED_DIRECTORY);
-        builder.warnIf(domain.hasChild("commandline"), "The custom QEMU arguments are not imported.");
+        builder.warnIf(
+                domain.hasChild("commandline"), "The custom QEMU arguments are not imported.");
         return builder.build();
     }
 
@@ -123,7 +124,8 @@ final class LibvirtDomainReader {
     }
 
     private static boolean isUefi(ConfigNode os) {
-        return DescriptionValues.requireEmptyOrOneOf(os.attribute("firmware"), "firmware", "bios", "efi")
+        return DescriptionValues.requireEmptyOrOneOf(
+                                os.attribute("firmware"), "firmware", "bios", "efi")
                         .equals("efi")
                 || DescriptionValues.requireEmptyOrOneOf(
                                 os.atPath("loader").attribute("type"),
@@ -153,7 +155,8 @@ final class LibvirtDomainReader {
                         "secure-boot",
                         DescriptionValues.parseFlag(
                                 os.atPath("loader").attribute("secure"), "secure"));
-        boolean templateHasKeys = nvramTemplate.contains("secboot") || nvramTemplate.matches(".*[.-]ms[.-].*");
+        boolean templateHasKeys =
+                nvramTemplate.contains("secboot") || nvramTemplate.matches(".*[.-]ms[.-].*");
         return features.getOrDefault(
                 "enrolled-keys", nvramTemplate.isEmpty() ? hasFirmwareSupport : templateHasKeys);
     }
@@ -177,7 +180,9 @@ final class LibvirtDomainReader {
         // If the file is encrypted, or the disk is only a slice of the file, the user has to
         // convert it to a plain image.
         boolean needsConversion =
-                disk.hasChild("encryption") || source.hasChild("encryption") || source.hasChild("slices");
+                disk.hasChild("encryption")
+                        || source.hasChild("encryption")
+                        || source.hasChild("slices");
         var diskId =
                 builder.addDisk(
                         disk.atPath("target").attribute("dev"),
@@ -264,7 +269,8 @@ final class LibvirtDomainReader {
         var vlanTags = device.atPath("vlan").findChildren("tag");
         boolean isTrunk =
                 vlanTags.size() > 1
-                        || (!vlanTags.isEmpty() && isTrue(device.atPath("vlan").attribute("trunk")));
+                        || (!vlanTags.isEmpty()
+                                && isTrue(device.atPath("vlan").attribute("trunk")));
         var vlans = vlanTags.stream().map(tag -> tag.attribute("id")).collect(joining(", "));
         var nicLabel =
                 builder.addNic(

@@ -42,9 +42,10 @@ final class OvfReader {
 
     /**
      * A hardware item, which up to two XML elements describe.
+     *
      * @param specific the element that applies to the default configuration
      * @param general the element that applies to all configurations; it supplies the fields that
-     * {@code specific} omits
+     *     {@code specific} omits
      */
     private record Item(ConfigNode specific, ConfigNode general) {
         String field(String name) {
@@ -135,7 +136,8 @@ final class OvfReader {
 
     private boolean isInDefaultConfiguration(ConfigNode node) {
         var configurationIds = node.attribute("configuration");
-        return configurationIds.isEmpty() || SPACE.splitAsStream(configurationIds).anyMatch(defaultConfiguration::equals);
+        return configurationIds.isEmpty()
+                || SPACE.splitAsStream(configurationIds).anyMatch(defaultConfiguration::equals);
     }
 
     private long startOrder(ConfigNode virtualSystem) {
@@ -217,7 +219,10 @@ final class OvfReader {
         var items = items(hardware);
         var drivesByController = new LinkedHashMap<String, List<Item>>();
         var virtualBoxAdapters =
-                virtualSystem.atPath("Machine", "Hardware", "Network").findChildren("Adapter").stream()
+                virtualSystem
+                        .atPath("Machine", "Hardware", "Network")
+                        .findChildren("Adapter")
+                        .stream()
                         .filter(adapter -> isTrue(adapter.attribute("enabled")))
                         .iterator();
         boolean isVirtualBox =
@@ -242,7 +247,10 @@ final class OvfReader {
                                     network,
                                     // MACAddress takes precedence, because oVirt uses Address for
                                     // the PCI address.
-                                    firstNonEmpty(item.field("MACAddress"), item.field("Address"), virtualBoxMac),
+                                    firstNonEmpty(
+                                            item.field("MACAddress"),
+                                            item.field("Address"),
+                                            virtualBoxMac),
                                     OvfDialects.nicModel(subtype),
                                     "");
                     builder.warnIf(
@@ -251,7 +259,8 @@ final class OvfReader {
                     builder.warnIf(
                             isFalse(
                                     firstNonEmpty(
-                                            item.field("Linked"), item.field("AutomaticAllocation"))),
+                                            item.field("Linked"),
+                                            item.field("AutomaticAllocation"))),
                             ImportWarnings.disconnectedDevice(nic));
                 }
                 case "15", "16" ->
@@ -296,7 +305,8 @@ final class OvfReader {
      */
     private String hostResource(Item item) {
         var id = item.field("InstanceID");
-        boolean hasDiskWithSameId = item.field("ResourceType").equals("19") && disks.containsKey(id);
+        boolean hasDiskWithSameId =
+                item.field("ResourceType").equals("19") && disks.containsKey(id);
         return firstNonEmpty(item.field("HostResource"), hasDiskWithSameId ? "/disk/" + id : "");
     }
 
@@ -388,7 +398,9 @@ final class OvfReader {
             // An item without a resource describes a new, empty disk of this size.
             long size =
                     DescriptionValues.parseAmount(
-                            quantity(item), bytesPerUnit(item.field("AllocationUnits")), "disk size");
+                            quantity(item),
+                            bytesPerUnit(item.field("AllocationUnits")),
+                            "disk size");
             var slot = "disk" + item.field("InstanceID");
             builder.addDisk(
                     slot, new ForeignVm.BlankDisk(), controller, Optional.of(size), bootPosition);
@@ -421,7 +433,8 @@ final class OvfReader {
                 fileId.isEmpty() || DescriptionValues.parseNumber(capacity).orElse(0L) > 0;
         var size =
                 hasSize
-                        ? Optional.of(DescriptionValues.parseAmount(capacity, unitBytes, "disk size"))
+                        ? Optional.of(
+                                DescriptionValues.parseAmount(capacity, unitBytes, "disk size"))
                         : Optional.<Long>empty();
         var bus = disk.attribute("disk-interface");
         var diskId =

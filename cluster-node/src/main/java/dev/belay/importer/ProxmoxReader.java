@@ -200,7 +200,8 @@ final class ProxmoxReader {
         }
         boolean hasNoImage = volume.equals("none") || volume.equals("cdrom");
         if (hasNoImage
-                || DescriptionValues.requireEmptyOrOneOf(options.get("media"), "media", "disk", "cdrom")
+                || DescriptionValues.requireEmptyOrOneOf(
+                                options.get("media"), "media", "disk", "cdrom")
                         .equals("cdrom")) {
             builder.warnIf(!hasNoImage, ImportWarnings.attachedIso(volume));
             return;
@@ -271,7 +272,9 @@ final class ProxmoxReader {
                 "The Proxmox firewall rules of %s are not imported. Belay does not filter guest traffic."
                         .formatted(nicLabel));
         var trunks = options.get("trunks");
-        builder.warnIf(!trunks.isEmpty(), ImportWarnings.vlanTrunk(nicLabel, trunks.replace(";", ", ")));
-        builder.warnIf(isTrue(options.get("link_down")), ImportWarnings.disconnectedDevice(nicLabel));
+        builder.warnIf(
+                !trunks.isEmpty(), ImportWarnings.vlanTrunk(nicLabel, trunks.replace(";", ", ")));
+        builder.warnIf(
+                isTrue(options.get("link_down")), ImportWarnings.disconnectedDevice(nicLabel));
     }
 }

@@ -55,6 +55,7 @@ final class VmcxParser {
 
     /**
      * A parsed key.
+     *
      * @param parentId the parent's {@link #keyId}, or 0 for a top-level key
      */
     private record Key(long parentId, ConfigNode node) {}
@@ -124,7 +125,9 @@ final class VmcxParser {
                 u16(header, 2),
                 new Table(u16(header, 4), bytes),
                 (existing, candidate) ->
-                        candidate.sequenceNumber() > existing.sequenceNumber() ? candidate : existing);
+                        candidate.sequenceNumber() > existing.sequenceNumber()
+                                ? candidate
+                                : existing);
     }
 
     private void readKeys(int tableNumber, ByteBuffer table) {

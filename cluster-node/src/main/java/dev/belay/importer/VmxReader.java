@@ -32,6 +32,7 @@ final class VmxReader {
      */
     private static final Pattern DRIVE_PRESENT_KEY =
             Pattern.compile("((ide|scsi|sata|nvme)(\\d{1,3}):(\\d{1,3}))\\.present");
+
     private static final Pattern DEVICE_PRESENT_KEY =
             Pattern.compile("((ethernet|serial|pcipassthru|sharedfolder)(\\d{1,3}))\\.present");
     private static final Pattern SNAPSHOT_DISK_SUFFIX = Pattern.compile("-\\d{6}\\.vmdk$");
@@ -127,13 +128,15 @@ final class VmxReader {
         }
         builder.name(setting("displayname"));
         builder.cpus(
-                DescriptionValues.parseAmount(firstNonEmpty(setting("numvcpus"), "1"), 1, "CPU count"));
+                DescriptionValues.parseAmount(
+                        firstNonEmpty(setting("numvcpus"), "1"), 1, "CPU count"));
         builder.memory(setting("memsize"), DescriptionValues.MIB);
         builder.guestOs(GuestOsDetector.fromLabels(setting("guestos")));
         builder.firmware(isUefi(setting("firmware")), isEnabled("uefi.secureboot.enabled"));
         builder.tpm(isEnabled("vtpm.present"));
         builder.uuid(setting("uuid.bios"));
-        var bootOrder = List.of(normalize(setting("bios.hddorder")).replace(" ", "").split(",", -1));
+        var bootOrder =
+                List.of(normalize(setting("bios.hddorder")).replace(" ", "").split(",", -1));
         builder.warnAboutUnknownBootDevices(bootOrder, slot -> isTrue(setting(slot + ".present")));
         presentDevices(DRIVE_PRESENT_KEY).stream()
                 .sorted(
@@ -141,7 +144,8 @@ final class VmxReader {
                                         match -> BUSES_IN_BOOT_ORDER.indexOf(match.group(2)))
                                 .thenComparingInt(match -> Integer.parseInt(match.group(3)))
                                 .thenComparingInt(match -> Integer.parseInt(match.group(4))))
-                .forEach(match -> readDrive(match.group(1), match.group(2), match.group(3), bootOrder));
+                .forEach(match ->
+                        readDrive(match.group(1), match.group(2), match.group(3), bootOrder));
         presentDevices(DEVICE_PRESENT_KEY).stream()
                 .sorted(Comparator.comparingInt(match -> Integer.parseInt(match.group(3))))
                 .forEach(match -> readDevice(match.group(1), match.group(2)));
@@ -210,10 +214,13 @@ final class VmxReader {
     }
 
     private void readNic(String name) {
-        var portGroup = firstNonEmpty(setting(name + ".networkname"), setting(name + ".dvs.portgroupid"));
+        var portGroup =
+                firstNonEmpty(setting(name + ".networkname"), setting(name + ".dvs.portgroupid"));
         var connectionType = firstNonEmpty(setting(name + ".connectiontype"), "bridged");
         var hostNetwork =
-                normalize(connectionType).equals("custom") ? firstNonEmpty(setting(name + ".vnet"), connectionType) : connectionType;
+                normalize(connectionType).equals("custom")
+                        ? firstNonEmpty(setting(name + ".vnet"), connectionType)
+                        : connectionType;
         var staticMac = setting(name + ".address");
         var generatedMac = setting(name + ".generatedaddress");
         boolean isStatic = normalize(setting(name + ".addresstype")).equals("static");
@@ -227,6 +234,7 @@ final class VmxReader {
                         "");
         builder.warnIf(!portGroup.isEmpty(), ImportWarnings.possibleVlan(portGroup));
         builder.warnIf(
-                isFalse(setting(name + ".startconnected")), ImportWarnings.disconnectedDevice(nicLabel));
+                isFalse(setting(name + ".startconnected")),
+                ImportWarnings.disconnectedDevice(nicLabel));
     }
 }

@@ -69,7 +69,8 @@ final class XvaReader {
                     typedValue
                             .findChildren("member")
                             .forEach(member ->
-                                    node.addChild(decode(member.text("name"), member.atPath("value"))));
+                                    node.addChild(
+                                            decode(member.text("name"), member.atPath("value"))));
             case "array" ->
                     typedValue
                             .atPath("data")

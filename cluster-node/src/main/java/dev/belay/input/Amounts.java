@@ -50,7 +50,8 @@ public final class Amounts {
         var exponent = UNITS.indexOf(matcher.group(2)) - UNITS.indexOf('M');
         var size = new BigDecimal(matcher.group(1));
         var unitFactor = new BigDecimal(1024);
-        var mebibytes = exponent < 0 ? size.divide(unitFactor) : size.multiply(unitFactor.pow(exponent));
+        var mebibytes =
+                exponent < 0 ? size.divide(unitFactor) : size.multiply(unitFactor.pow(exponent));
         return Optional.of(mebibytes).filter(value -> value.stripTrailingZeros().scale() <= 0);
     }
 }

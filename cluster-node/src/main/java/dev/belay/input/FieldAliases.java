@@ -107,6 +107,7 @@ final class FieldAliases {
     /**
      * Returns the Belay field for an alias, or for a name that differs only in case, punctuation or
      * digits.
+     *
      * @param object the object that contains the unknown field
      */
     static Optional<String> findIntendedField(

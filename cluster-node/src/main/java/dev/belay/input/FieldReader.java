@@ -295,7 +295,9 @@ public final class FieldReader {
     public boolean hasError(String field) {
         return errors.stream()
                 .map(FieldError::field)
-                .anyMatch(name -> name.equals(pathPrefix + field) || name.startsWith(pathPrefix + field + "["));
+                .anyMatch(name ->
+                        name.equals(pathPrefix + field)
+                                || name.startsWith(pathPrefix + field + "["));
     }
 
     public boolean has(String field) {

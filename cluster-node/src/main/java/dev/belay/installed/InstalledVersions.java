@@ -117,6 +117,7 @@ public final class InstalledVersions {
      *
      * <p>A directory is deleted only if two consecutive calls find it unused. This protects a
      * version that is being installed, which briefly has no link and thus appears unused.
+     *
      * @param isQemuNeeded tests whether a VM may still need the named QEMU build
      * @return the names of the deleted directories
      */
@@ -139,7 +140,8 @@ public final class InstalledVersions {
                         && !isQemuOfInstalledVersion(directory)
                         && !isQemuNeeded.test(
                                 String.valueOf(directory.getFileName()).replaceFirst("^qemu-", ""))
-                        && executableFileKeys(directory).noneMatch(runningExecutableKeys::contains)) {
+                        && executableFileKeys(directory)
+                                .noneMatch(runningExecutableKeys::contains)) {
                     if (deletionCandidates.contains(directory)) {
                         delete(directory);
                         deleted.add(String.valueOf(directory.getFileName()));

@@ -11,6 +11,7 @@ import java.nio.file.Path;
  *
  * <p>The version in the file may be higher than the version in the Raft log. During an upgrade, all
  * nodes update their files first, and only then does the log record the new version.
+ *
  * @param release a Belay release that supports the version
  */
 public record RequiredClusterVersion(int version, String release) {

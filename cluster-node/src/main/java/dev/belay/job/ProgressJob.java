@@ -49,8 +49,9 @@ public final class ProgressJob implements AutoCloseable {
      * Creates a job that is started by {@link #start} and is never interrupted. Its task runs even
      * without a reader. Use this constructor if the task must release resources that are already
      * held.
+     *
      * @param onCancel runs on each {@link #close}, even after the task has finished. It does not
-     * run if cancellation is disabled
+     *     run if cancellation is disabled
      */
     public ProgressJob(Runnable onCancel) {
         this.onFirstRead = () -> {};

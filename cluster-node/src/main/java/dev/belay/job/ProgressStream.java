@@ -21,6 +21,7 @@ public final class ProgressStream {
 
     /** An empty element marks the end of the stream. */
     private final BlockingQueue<Optional<ProgressLine>> updates = new LinkedBlockingQueue<>();
+
     private volatile ProgressLine latestProgress =
             ProgressLine.running(0, Optional.empty(), Optional.empty());
     private volatile boolean hasEnded;

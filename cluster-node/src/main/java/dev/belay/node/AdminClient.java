@@ -92,7 +92,8 @@ record AdminClient(
     @Override
     public CompletionStage<Reply<ClusterState>> request(
             ClusterInput.Request request, AuditRecord audit) {
-        return askAdminActor(replyTo -> new AdminActor.ToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
+        return askAdminActor(
+                replyTo -> new AdminActor.ToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
     }
 
     @Override
@@ -148,7 +149,8 @@ record AdminClient(
 
     @Override
     public <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout) {
-        return askAdminActor(replyTo -> new AdminActor.QueryServer(server, query.apply(replyTo)), timeout);
+        return askAdminActor(
+                replyTo -> new AdminActor.QueryServer(server, query.apply(replyTo)), timeout);
     }
 
     @Override
@@ -166,6 +168,7 @@ record AdminClient(
                 .thenApply(reply ->
                         reply.refusal()
                                 .map(Reply::<RemoteStreams>conflict)
-                                .orElseGet(() -> new Reply.Done<>(RemoteStreams.of(reply, system))));
+                                .orElseGet(
+                                        () -> new Reply.Done<>(RemoteStreams.of(reply, system))));
     }
 }

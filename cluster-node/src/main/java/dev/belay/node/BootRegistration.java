@@ -24,6 +24,7 @@ final class BootRegistration {
     /**
      * Returns true if a new generation has formed and this node has not joined it in time. Returns
      * true at most once per generation.
+     *
      * @param now the current time on a monotonic clock
      */
     boolean shouldRegisterAgain(long newestGeneration, Duration now) {

@@ -48,14 +48,17 @@ final class ClusterJoiner {
     private final BooleanSupplier hasQuorum;
     private final Runnable restartProcess;
     private UUID bootRecordId = UUID.randomUUID();
+
     /** The generation that this node has founded or joined, or -1 until then. */
     private volatile long generation = -1;
+
     private String lastWaitReason = "";
 
     /**
      * Creates the joiner.
+     *
      * @param restartProcess exits this process immediately, so that the process supervisor restarts
-     * it
+     *     it
      */
     ClusterJoiner(
             ActorSystem<?> system,

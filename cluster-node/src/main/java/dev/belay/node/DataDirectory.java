@@ -66,6 +66,7 @@ final class DataDirectory {
      * <p>The first two Belay releases ignore the version file. To stop them too, this method also
      * alters the node name in the owner file. Those releases then refuse the directory, because it
      * appears to belong to another node.
+     *
      * @param release a Belay release that supports the version
      */
     static synchronized void recordRequiredVersion(

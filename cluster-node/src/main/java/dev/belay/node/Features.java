@@ -54,8 +54,9 @@ final class Features {
 
     /**
      * Node components that are each needed by only one feature.
+     *
      * @param accountsListener called every second; its argument is true if the cluster has user
-     * accounts
+     *     accounts
      * @param versionRecorder records the cluster version in the data directory
      */
     record Dependencies(
@@ -69,7 +70,8 @@ final class Features {
             Runnable restartNode,
             Runnable leaveCluster) {}
 
-    private Features(NodeContext node, AccountCache accountCache, Consumer<PeriodicTask> taskStarter) {
+    private Features(
+            NodeContext node, AccountCache accountCache, Consumer<PeriodicTask> taskStarter) {
         this.node = node;
         this.accountCache = accountCache;
         this.taskStarter = taskStarter;
@@ -94,7 +96,9 @@ final class Features {
 
     private void start(Dependencies dependencies) {
         addAndStart(UpgradeFeature.of(node, dependencies.versionRecorder()));
-        addAndStart(MembershipFeature.of(node, dependencies.restartNode(), dependencies.leaveCluster()));
+        addAndStart(
+                MembershipFeature.of(
+                        node, dependencies.restartNode(), dependencies.leaveCluster()));
         addAndStart(AccessFeature.of(node, accountCache));
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
         addAndStart(ImageFeature.of(node));
@@ -158,7 +162,8 @@ final class Features {
         try {
             HttpServer.start(node.system(), endpoint, route(endpoint)).toCompletableFuture().get();
             LOG.info("API listening on {}", url);
-            if (endpoint.isExposedWithoutToken() && !accountCache.accounts().requiresAuthentication()) {
+            if (endpoint.isExposedWithoutToken()
+                    && !accountCache.accounts().requiresAuthentication()) {
                 LOG.warn(
                         "NO AUTHENTICATION: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
                         url,

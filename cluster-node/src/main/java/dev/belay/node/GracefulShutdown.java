@@ -124,7 +124,8 @@ final class GracefulShutdown {
             VoterShutdownDelay voterShutdownDelay,
             Path dataDir) {
         var shutdown =
-                new GracefulShutdown(system, self, model, wiring, hypervisor, voterShutdownDelay, dataDir);
+                new GracefulShutdown(
+                        system, self, model, wiring, hypervisor, voterShutdownDelay, dataDir);
         runOnMachineShutdown(system, shutdown::shutDownServer);
         Thread.ofVirtual().name("after-the-last-goodbye").start(shutdown::endLeftoverMaintenance);
     }
@@ -152,7 +153,8 @@ final class GracefulShutdown {
                         CompletableFuture.supplyAsync(
                                 () -> {
                                     boolean isDowned =
-                                            coordinatedShutdown.getShutdownReason()
+                                            coordinatedShutdown
+                                                    .getShutdownReason()
                                                     .filter(
                                                             CoordinatedShutdown
                                                                             .clusterDowningReason()
@@ -166,7 +168,8 @@ final class GracefulShutdown {
                                 Thread::startVirtualThread));
     }
 
-    private static void waitWhileVoteNeeded(VoterShutdownDelay voterShutdownDelay, Duration timeout) {
+    private static void waitWhileVoteNeeded(
+            VoterShutdownDelay voterShutdownDelay, Duration timeout) {
         try {
             voterShutdownDelay.waitWhileVoteNeeded(timeout);
         } catch (InterruptedException e) {
@@ -309,7 +312,8 @@ final class GracefulShutdown {
 
     private void awaitRunningMigrations(BooleanSupplier isEvacuationDoneOrStuck) {
         var deadline = TimeMark.after(SystemdStopTimeout.ofThisMachine().extraTime());
-        BooleanSupplier isDone = () -> deadline.hasPassed() || isEvacuationDoneOrStuck.getAsBoolean();
+        BooleanSupplier isDone =
+                () -> deadline.hasPassed() || isEvacuationDoneOrStuck.getAsBoolean();
         while (!Await.until(MIGRATION_CHECK_INTERVAL, POLL_MILLIS, isDone)) {
             var transfers = hypervisor.inspector().transfers();
             if (transfers.isEmpty()) {

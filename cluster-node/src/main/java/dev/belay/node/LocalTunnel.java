@@ -39,8 +39,8 @@ public final class LocalTunnel {
         // If the host name cannot be resolved, fall back to the last resolved address.
         Supplier<String> localAddress =
                 () ->
-                        lastAddress.updateAndGet(
-                                previous -> resolveHost(settings.self().address()).orElse(previous));
+                        lastAddress.updateAndGet(previous ->
+                                resolveHost(settings.self().address()).orElse(previous));
         var tunnel =
                 new Tunnel(
                         new Tunnel.Settings(
@@ -85,7 +85,8 @@ public final class LocalTunnel {
 
     public static WireGuard detectWireGuard(String configuredPath) {
         return WireGuard.detect(
-                (input, command) -> run(DETECTION_TIMEOUT, input, command), findWireGuardGo(configuredPath));
+                (input, command) -> run(DETECTION_TIMEOUT, input, command),
+                findWireGuardGo(configuredPath));
     }
 
     /**

@@ -21,7 +21,8 @@ import java.util.function.Supplier;
  * @param uplinksFactory starts monitoring the client-facing NICs; must be called only once
  * @param bulkQueue the queue for long-running disk operations
  */
-public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory, BulkQueue bulkQueue) {
+public record Machine(
+        Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory, BulkQueue bulkQueue) {
     /** Creates a machine with a new {@link BulkQueue}, which is not shared with the hypervisor. */
     public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory) {
         this(hypervisor, uplinksFactory, new BulkQueue());

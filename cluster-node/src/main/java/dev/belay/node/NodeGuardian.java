@@ -67,8 +67,9 @@ final class NodeGuardian {
 
     /**
      * The services that a server needs to run VMs. A witness has none.
+     *
      * @param epochFloors stores a lower bound on each VM's epoch, so that the server rejects
-     * outdated start commands
+     *     outdated start commands
      */
     record ServerServices(
             Hypervisor hypervisor,

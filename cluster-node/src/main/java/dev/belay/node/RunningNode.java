@@ -114,8 +114,9 @@ public final class RunningNode {
 
     /**
      * Starts the node.
+     *
      * @param machineFactory creates the hypervisor and the other services of the machine; called
-     * only on a server, before the journal starts
+     *     only on a server, before the journal starts
      */
     public static RunningNode start(
             NodeSettings settings, Function<NodeSettings, Machine> machineFactory) {
@@ -164,8 +165,8 @@ public final class RunningNode {
                 startActors(
                         settings, journal, serverServices, disarmCountdown, livenessPort, tunnel);
         ProcessExit.flushLogAfter(node.system.getWhenTerminated());
-        livenessPort.setRemovalListener(
-                uid -> QuickSplitBrainResolver.onMemberRemoved(Adapter.toClassic(node.system), uid));
+        livenessPort.setRemovalListener(uid ->
+                QuickSplitBrainResolver.onMemberRemoved(Adapter.toClassic(node.system), uid));
         serverServices.ifPresent(services -> {
             logIfKvmIsMissing(settings);
             logHypervisorProblems(services.hypervisor().inspector());
@@ -183,6 +184,7 @@ public final class RunningNode {
 
     /**
      * Opens the TCP port on which other nodes probe this node directly, without Pekko.
+     *
      * @param disarmCountdown tracks how much longer automatic failover is suspended
      */
     private static LivenessPort openLivenessPort(
@@ -446,7 +448,8 @@ public final class RunningNode {
                         restart);
         joiner.start();
         var startup =
-                new StartupProgress(joiner::isMember, journal::readNewestOffset, model::hasReadUpTo);
+                new StartupProgress(
+                        joiner::isMember, journal::readNewestOffset, model::hasReadUpTo);
         startup.start();
         var actors = actorsStarted.join();
         var wiring = actors.wiring();
@@ -527,7 +530,8 @@ public final class RunningNode {
                         new TaskRegistry());
         Consumer<Boolean> accountsListener =
                 hasAccounts -> {
-                    boolean isApiOpenToAll = settings.httpEndpoint().isExposedWithoutToken() && !hasAccounts;
+                    boolean isApiOpenToAll =
+                            settings.httpEndpoint().isExposedWithoutToken() && !hasAccounts;
                     livenessPort.setApiOpenToAll(isApiOpenToAll);
                     apiExposure.setLocalApiOpen(isApiOpenToAll);
                 };
@@ -586,8 +590,7 @@ public final class RunningNode {
     private static void exitForRestart(
             NodeSettings settings, Optional<ServerServices> serverServices) {
         serverServices.ifPresent(services -> {
-            services
-                    .hypervisor()
+            services.hypervisor()
                     .pairs()
                     .keepAliveForNodeRestart(
                             services.leaseRenewer().heldIncarnation(),

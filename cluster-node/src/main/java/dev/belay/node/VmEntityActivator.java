@@ -15,6 +15,7 @@ import java.util.function.Supplier;
  * VM's decisions. When a node fails, its entities do not restart until they receive a message. The
  * Raft leader therefore periodically sends a message to each entity that it does not host itself.
  * Stopped VMs need no entity.
+ *
  * @param activate starts a VM's entity; has no effect if the entity is already running
  */
 record VmEntityActivator(

@@ -15,6 +15,7 @@ import org.apache.pekko.persistence.typed.PersistenceId;
  * Checks whether a VM with a given name has ever existed. Use this check before sending a message
  * to the VM's sharded entity. Otherwise a mistyped name would start an entity, and might allocate a
  * shard that is never released.
+ *
  * @param isKnownLocally tests whether the local read model has the VM
  * @param isInRaftLog tests whether the Raft log has any event for the VM; needs a quorum
  */

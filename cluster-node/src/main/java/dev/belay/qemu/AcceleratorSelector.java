@@ -30,7 +30,9 @@ final class AcceleratorSelector {
 
     /** Returns the settings with the accelerator to use. Blocks while KVM is being tested. */
     QemuSettings effectiveSettings(QemuBuild build) {
-        return isEmulationAllowed() && kvmFailure(build).isPresent() ? settings.withAccel("tcg") : settings;
+        return isEmulationAllowed() && kvmFailure(build).isPresent()
+                ? settings.withAccel("tcg")
+                : settings;
     }
 
     /**

@@ -192,7 +192,8 @@ final class BackupLauncher {
      * VM's latest data may be written back to the disks at any time. A snapshot could then mix old
      * and new data. To detect this case, the method checks the peer before and after the snapshot.
      */
-    private void snapshotOnWorkQueue(ReplicaId replicaId, Runnable takeSnapshot) throws IOException {
+    private void snapshotOnWorkQueue(ReplicaId replicaId, Runnable takeSnapshot)
+            throws IOException {
         boolean executed =
                 context.workQueue()
                         .tryRunExclusively(
@@ -211,7 +212,9 @@ final class BackupLauncher {
     }
 
     private void requireHealthyPeer(ReplicaId replicaId) {
-        if (pairs.find(replicaId).filter(member -> !member.peerLossHandler().isPeerHealthy()).isPresent()) {
+        if (pairs.find(replicaId)
+                .filter(member -> !member.peerLossHandler().isPeerHealthy())
+                .isPresent()) {
             throw new HypervisorException(
                     "'%s' has just lost its peer server; try again in a moment"
                             .formatted(replicaId.vm()),

@@ -59,7 +59,9 @@ final class GrantedLeases {
      */
     long requireValidDeadline(ReplicaId replicaId) {
         var deadline =
-                hasIncarnationEnded(replicaId.incarnation()) ? null : deadlines.get(replicaId.incarnation());
+                hasIncarnationEnded(replicaId.incarnation())
+                        ? null
+                        : deadlines.get(replicaId.incarnation());
         if (deadline == null || deadline - BootClock.nanos() < 2 * watchdogKillBudget.toNanos()) {
             throw new HypervisorException(
                     replicaId

@@ -15,6 +15,7 @@ import java.util.function.IntSupplier;
 
 /**
  * Holds the services and state shared by the components of one {@link QemuHypervisor}.
+ *
  * @param configuredInstallation the QEMU that the settings select
  * @param installations all QEMU builds on this server
  * @param vmsInVerification the VMs whose disks are being compared with their mirrors

@@ -70,9 +70,10 @@ final class ImageFileImport {
     /**
      * Runs the import and blocks until it has succeeded or been cleaned up. Failures are thrown
      * until {@code onStarted} is called; later failures are reported through the job.
+     *
      * @param onStarted receives the job once the file has passed the initial checks
      * @param clientTimeout how long to wait for the client to start reading the job's progress. If
-     * the client has not started by then, its request has failed, and the import is aborted.
+     *     the client has not started by then, its request has failed, and the import is aborted.
      */
     void run(Consumer<ProgressJob> onStarted, Duration clientTimeout)
             throws IOException, InterruptedException {

@@ -297,7 +297,8 @@ final class LockstepSelfTest {
     }
 
     private Path markerFile(Path markerDirectory) {
-        return markerDirectory.resolve("lockstep-" + qemuVersion + "-" + hash(describeEnvironment()));
+        return markerDirectory.resolve(
+                "lockstep-" + qemuVersion + "-" + hash(describeEnvironment()));
     }
 
     /** Describes everything that the test result depends on. */

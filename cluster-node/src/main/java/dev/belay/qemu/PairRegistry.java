@@ -205,7 +205,8 @@ final class PairRegistry {
     /** Returns whether the replica runs in lockstep or is syncing for lockstep. Thread-safe. */
     boolean isLockstepMember(ReplicaId replicaId) {
         var member = members.get(replicaId);
-        return member != null && member.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
+        return member != null
+                && member.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
     }
 
     /**

@@ -42,8 +42,9 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /**
      * Creates a hypervisor for a cluster member.
+     *
      * @param clusterVersion supplies the feature level that is in effect for the whole cluster.
-     * This node cannot be downgraded below that level.
+     *     This node cannot be downgraded below that level.
      */
     public QemuHypervisor(
             QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
@@ -141,7 +142,10 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /** Used by {@link LockstepTrial} and by tests. */
     long checkpointCount(ReplicaId primary) {
-        return pairRegistry.find(primary).map(member -> member.checkpoints().checkpointCount()).orElse(0L);
+        return pairRegistry
+                .find(primary)
+                .map(member -> member.checkpoints().checkpointCount())
+                .orElse(0L);
     }
 
     /** Visible for testing. */

@@ -123,7 +123,9 @@ public final class QemuInstallation {
     GuestCpu guestCpu() {
         return cpuByPlatform.computeIfAbsent(
                 platform(currentBuild()),
-                _ -> GuestCpu.detect(effectiveSettings()).withProbedCapabilities(effectiveSettings()));
+                _ ->
+                        GuestCpu.detect(effectiveSettings())
+                                .withProbedCapabilities(effectiveSettings()));
     }
 
     /**
@@ -133,7 +135,8 @@ public final class QemuInstallation {
     Optional<String> cpuProblem(String levelOrModel) {
         var level = CpuLevel.fromName(levelOrModel);
         if (level.isPresent()) {
-            return guestCpu().identity()
+            return guestCpu()
+                            .identity()
                             .level()
                             .filter(hostLevel -> hostLevel.compareTo(level.get()) >= 0)
                             .isEmpty()

@@ -109,7 +109,8 @@ final class QemuInstallations implements QemuBuilds {
                         && primaryBuild
                                 .filter(build -> isUpgrade(build, newestCommonQemu, spec))
                                 .isPresent();
-        var qemu = shouldUpgrade ? newestCommonQemu : requireSameBuildOrVersion(primary, primaryBuild);
+        var qemu =
+                shouldUpgrade ? newestCommonQemu : requireSameBuildOrVersion(primary, primaryBuild);
         return machineType.map(qemu::withMachineType).orElse(qemu);
     }
 
@@ -135,12 +136,14 @@ final class QemuInstallations implements QemuBuilds {
      * Returns the primary's build, or else another build of the same QEMU version. Throws if
      * neither is available.
      */
-    private QemuInstallation requireSameBuildOrVersion(ReplicaId primary, Optional<String> primaryBuild) {
+    private QemuInstallation requireSameBuildOrVersion(
+            ReplicaId primary, Optional<String> primaryBuild) {
         var localQemu = primaryBuild.isEmpty() ? Optional.of(forNewVm()) : find(primaryBuild.get());
         return localQemu
                 .or(() ->
                         Optional.of(forNewVm())
-                                .filter(qemu -> qemu.version().equals(versionOf(primaryBuild.get()))))
+                                .filter(qemu ->
+                                        qemu.version().equals(versionOf(primaryBuild.get()))))
                 .orElseThrow(() ->
                         new HypervisorException(
                                         "%s is running on QEMU %s, which is no longer installed on this server. Stop and start the VM to switch to the latest build."

@@ -208,7 +208,8 @@ final class QemuPairOperations implements PairOperations {
         }
         var access = new ReplicaAccess(context.settings(), replica);
         access.allowPeer(address);
-        try (var queueTicket = SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
+        try (var queueTicket =
+                SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
             return syncManager.run(sync, replica, address, queueTicket, progressListener);
         } finally {
             if (pairs.find(replica.replicaId()).isEmpty()) {
@@ -287,7 +288,9 @@ final class QemuPairOperations implements PairOperations {
         if (needsFilterUpdate(replicaId, passOnlyComparedTraffic)) {
             context.workQueue()
                     .submitVoid(
-                            "update the packet filter of " + replicaId + " for its protection level",
+                            "update the packet filter of "
+                                    + replicaId
+                                    + " for its protection level",
                             replicaId.vm(),
                             () -> {
                                 if (needsFilterUpdate(replicaId, passOnlyComparedTraffic)) {

@@ -283,9 +283,11 @@ final class QemuProber {
      * Describes how the machine type or CPU on a running QEMU's command line differs from the given
      * values, or returns empty if they match.
      */
-    static Optional<String> describeMismatch(List<String> commandLine, String machineOption, String cpuOption) {
+    static Optional<String> describeMismatch(
+            List<String> commandLine, String machineOption, String cpuOption) {
         var runningMachine = optionValue(commandLine, "-machine");
-        // Ignore the accel option, because {@link QemuInstallation#requireReportedAccelerator} checks
+        // Ignore the accel option, because {@link QemuInstallation#requireReportedAccelerator}
+        // checks
         // the actual accelerator.
         if (!runningMachine
                 .replaceFirst(ACCEL_OPTION_REGEX, "")

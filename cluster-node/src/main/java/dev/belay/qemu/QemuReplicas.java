@@ -226,7 +226,8 @@ final class QemuReplicas implements Replicas {
         var taps = new ArrayList<String>();
         for (var replica : context.replicas().all()) {
             if (replica.replicaId().incarnation().equals(incarnation)) {
-                replica.watchdogs().onLeaseGranted(deadline, () -> onResumeAfterLeaseExpiry(replica));
+                replica.watchdogs()
+                        .onLeaseGranted(deadline, () -> onResumeAfterLeaseExpiry(replica));
                 if (replica.isRunning()) {
                     taps.addAll(replica.taps());
                 }

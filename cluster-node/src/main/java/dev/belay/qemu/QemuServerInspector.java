@@ -20,9 +20,9 @@ import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ConsoleLogs;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.DataChannel;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
@@ -60,7 +60,8 @@ final class QemuServerInspector implements ServerInspector {
     private final PairRegistry pairs;
     private final PairSyncManager syncManager;
     private final ReplicaLauncher replicaLauncher;
-    private final CompletableFuture<List<String>> initialInstallationProblems = new CompletableFuture<>();
+    private final CompletableFuture<List<String>> initialInstallationProblems =
+            new CompletableFuture<>();
 
     private final BackupLauncher backupLauncher;
     private final DiskVerificationRunner verificationRunner;
@@ -112,8 +113,8 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     /**
-     * Returns empty until {@link #installationProblems} has been called, so that probing QEMU cannot delay node
-     * startup.
+     * Returns empty until {@link #installationProblems} has been called, so that probing QEMU
+     * cannot delay node startup.
      */
     @Override
     public Optional<QemuInfo> qemuInfo() {
@@ -212,7 +213,8 @@ final class QemuServerInspector implements ServerInspector {
      * now. Packages may have been installed or removed in the meantime.
      */
     private List<String> currentInstallationProblems() {
-        return installationProblems().isEmpty() && context.configuredInstallation().hasAllExecutables()
+        return installationProblems().isEmpty()
+                        && context.configuredInstallation().hasAllExecutables()
                 ? List.of()
                 : context.configuredInstallation().problems();
     }

@@ -146,7 +146,8 @@ final class ReplicaLauncher {
                     .withGuestNeverRan();
         }
         if (!specProblems.isEmpty()) {
-            throw new HypervisorException(String.join(" ", specProblems), false).withGuestNeverRan();
+            throw new HypervisorException(String.join(" ", specProblems), false)
+                    .withGuestNeverRan();
         }
         try {
             context.leases().requireValidDeadline(replicaId);

@@ -143,7 +143,8 @@ final class ReplicaReattacher {
         var lockstepPrimary =
                 member.filter(pairMember ->
                         !pairMember.state().isSecondary()
-                                && pairMember.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP);
+                                && pairMember.state().secondaryAddress().purpose()
+                                        == PairPurpose.LOCKSTEP);
         restoreIpv6Rules(replica, lockstepPrimary.isPresent());
         reapplyLease.accept(replica.replicaId().incarnation());
         log.info("{} is still running; reattaching", replica.replicaId());
@@ -157,7 +158,8 @@ final class ReplicaReattacher {
                     lockstepPrimary
                             .filter(pairMember -> pairMember.state().hasCompletedSync())
                             .ifPresent(this::resumeHoldingIpv6);
-                    member.filter(PairMember::isBorrowingMirrorDisks).ifPresent(this::resumeOnMirrorDisks);
+                    member.filter(PairMember::isBorrowingMirrorDisks)
+                            .ifPresent(this::resumeOnMirrorDisks);
                     // Remove any snapshot left by a backup that was aborted when the earlier node
                     // process exited.
                     Backup.removeStaleSnapshot(
@@ -282,7 +284,8 @@ final class ReplicaReattacher {
                     reason,
                     CLEANUP_RETRY_INTERVAL.toSeconds());
             var savedReplicaId = readManifest(files).map(Manifest::replicaId);
-            var status = savedReplicaId.map(replicaId -> new ReplicaStatus(replicaId, true, reason));
+            var status =
+                    savedReplicaId.map(replicaId -> new ReplicaStatus(replicaId, true, reason));
             if (status.isPresent() && pendingCleanups.put(files, status.get()) == null) {
                 Thread.ofVirtual()
                         .name("bury-" + files.vm())
@@ -320,7 +323,8 @@ final class ReplicaReattacher {
             return Optional.empty();
         }
         return Optional.of(
-                cleanUpAndRecordExit(new Replica(manifest.get(), files, context.cleaner(), listener)));
+                cleanUpAndRecordExit(
+                        new Replica(manifest.get(), files, context.cleaner(), listener)));
     }
 
     /**
@@ -343,7 +347,8 @@ final class ReplicaReattacher {
             // died before that restart.
             context.cleaner().removeTaps(manifest);
         }
-        return new ReplicaStatus(manifest.replicaId(), false, manifest.exitReason().orElse("ended"));
+        return new ReplicaStatus(
+                manifest.replicaId(), false, manifest.exitReason().orElse("ended"));
     }
 
     private static String describeExit(ReplicaFiles files, Manifest manifest) {

@@ -78,6 +78,7 @@ final class ReplicaStartSequence {
 
     /** Throws if the start has been aborted. */
     private final Runnable abortCheck;
+
     private final DiskFiles diskFiles;
     private final QueuedCopyTracker copyTracker;
     private final ReplicaAccess fileAccess;
@@ -305,7 +306,8 @@ final class ReplicaStartSequence {
     private void startMigrationTarget(ReplicaId primary, DiskHistory history) throws IOException {
         var spec = replica.spec();
         prepareForIncomingGuest(
-                (vmSpec, epoch) -> baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),
+                (vmSpec, epoch) ->
+                        baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),
                 DiskFiles.concurrentlyOpenableIndexes(spec),
                 false);
         fileAccess.allowDisks(DiskFiles.writableSharedIndexes(spec));
@@ -320,7 +322,9 @@ final class ReplicaStartSequence {
 
     /** Sets up storage and network for a QEMU that receives its guest from another server. */
     private void prepareForIncomingGuest(
-            DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean dropIncomparableTraffic)
+            DiskPreparer preparer,
+            List<Integer> exportedDiskIndexes,
+            boolean dropIncomparableTraffic)
             throws IOException {
         var spec = replica.spec();
         abortCheck.run();
@@ -337,8 +341,9 @@ final class ReplicaStartSequence {
     /**
      * Creates tap devices whose output is blocked. They are not attached to their bridges, because
      * the guest still uses its addresses on the primary's server.
+     *
      * @param dropIncomparableTraffic whether to drop traffic that lockstep cannot compare between
-     * replicas
+     *     replicas
      */
     private void createMutedTaps(boolean dropIncomparableTraffic) {
         recreateTaps(replica.taps(), dropIncomparableTraffic);
@@ -400,6 +405,7 @@ final class ReplicaStartSequence {
     /**
      * Starts a QEMU on this mirror to receive a migration. The guest runs on another server but is
      * already using the mirror's disks. On failure, the mirror is unchanged.
+     *
      * @return the address on which the target listens
      */
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
@@ -542,8 +548,8 @@ final class ReplicaStartSequence {
                                 remoteDiskSizes));
     }
 
-    private QmpClient launchQemuInLibvirt(boolean receivesMigration, Map<Integer, Long> remoteDiskSizes)
-            throws IOException {
+    private QmpClient launchQemuInLibvirt(
+            boolean receivesMigration, Map<Integer, Long> remoteDiskSizes) throws IOException {
         var spec = replica.spec();
         var arguments =
                 new ArrayList<String>(

@@ -42,6 +42,7 @@ public final class SpecCheck {
     private static final Pattern INTERFACE_NAME = Pattern.compile("[A-Za-z0-9_.-]{1,15}");
     private static final Pattern DISK_NAME = Pattern.compile("[A-Za-z0-9-]{1,40}");
     private static final int GUEST_MTU = 1500;
+
     /** Socket paths contain the epoch, so their length is checked with a large epoch. */
     private static final Epoch WORST_CASE_EPOCH = new Epoch(1_000_000);
 
@@ -214,7 +215,8 @@ public final class SpecCheck {
                                 .formatted(disk.name(), disk.path().get()));
             }
         }
-        if (!ReplicaFiles.of(settings.runDir(), spec.name(), WORST_CASE_EPOCH).areSocketPathsShortEnough()) {
+        if (!ReplicaFiles.of(settings.runDir(), spec.name(), WORST_CASE_EPOCH)
+                .areSocketPathsShortEnough()) {
             problems.add(
                     "The path of the run directory "
                             + settings.runDir()
@@ -262,7 +264,8 @@ public final class SpecCheck {
         }
     }
 
-    private void checkBootDiskMatchesFirmware(VmSpec spec, List<String> problems, List<String> warnings) {
+    private void checkBootDiskMatchesFirmware(
+            VmSpec spec, List<String> problems, List<String> warnings) {
         if (spec.boot().isPresent()
                 || spec.adopted().isPresent()
                 || BootOrder.firstAttachedDisk(spec).flatMap(DiskSpec::path).isEmpty()) {

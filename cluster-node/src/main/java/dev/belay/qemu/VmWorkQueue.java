@@ -32,6 +32,7 @@ final class VmWorkQueue {
 
     /**
      * Runs the task asynchronously under the VM's lock.
+     *
      * @param description a verb phrase that completes the error message "Could not ..."
      */
     <T> CompletionStage<T> submit(String description, VmName vm, Task<T> task) {

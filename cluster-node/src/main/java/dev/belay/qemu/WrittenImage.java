@@ -32,6 +32,7 @@ record WrittenImage(long bytes, String checksum) {
     /**
      * Copies the stream to a new file and flushes the file to disk. Copying stops early if the
      * stream is longer than {@code expectedBytes}.
+     *
      * @param progress receives the number of bytes written so far, after each block
      */
     static WrittenImage copy(InputStream from, Path to, long expectedBytes, LongConsumer progress)
@@ -42,7 +43,9 @@ record WrittenImage(long bytes, String checksum) {
         try (var file =
                 FileChannel.open(to, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             var block = new byte[BLOCK_BYTES];
-            for (int n = from.read(block); n >= 0 && writtenBytes <= expectedBytes; n = from.read(block)) {
+            for (int n = from.read(block);
+                    n >= 0 && writtenBytes <= expectedBytes;
+                    n = from.read(block)) {
                 digest.update(block, 0, n);
                 var buffer = ByteBuffer.wrap(block, 0, n);
                 while (buffer.hasRemaining()) {
@@ -60,7 +63,8 @@ record WrittenImage(long bytes, String checksum) {
     }
 
     /** Flushes a file that another program has written, and computes its checksum. */
-    static WrittenImage flushAndChecksum(Path file, Consumer<ByteProgress> progress) throws IOException {
+    static WrittenImage flushAndChecksum(Path file, Consumer<ByteProgress> progress)
+            throws IOException {
         DurableFile.force(file);
         var checksum = Checksum.of(file, Checksum.cumulativeProgress(Files.size(file), progress));
         return new WrittenImage(checksum.bytes(), checksum.sha256());

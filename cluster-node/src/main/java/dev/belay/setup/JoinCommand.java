@@ -93,7 +93,8 @@ public final class JoinCommand implements Callable<Integer> {
                     var nodeName = machineOptions.nodeName();
                     var joinPort = LocalHost.intSetting(configFile, "belay.cluster.join-port");
                     var localAddress =
-                            machineOptions.resolveAddress(() -> sourceAddressFor(seedAddress, joinPort));
+                            machineOptions.resolveAddress(
+                                    () -> sourceAddressFor(seedAddress, joinPort));
                     var tunnelDir = dataDir.resolve(LocalTunnel.DIRECTORY);
                     var response =
                             requestJoin(
@@ -105,7 +106,8 @@ public final class JoinCommand implements Callable<Integer> {
                     LocalHost.writeConfigIfMissing(configFile);
                     SavedMembers.fromJoinResponse(nodeName, response).write(dataDir);
                     printProgress(LocalHost.webConsoleHint(configFile, localAddress));
-                    printProgress("Added %s to the cluster. Starting the node …".formatted(nodeName));
+                    printProgress(
+                            "Added %s to the cluster. Starting the node …".formatted(nodeName));
                     var out = commandLine.getOut();
                     out.println(
                             startNodeAndDescribeResult(
@@ -148,7 +150,8 @@ public final class JoinCommand implements Callable<Integer> {
      */
     private static String sourceAddressFor(String seedAddress, int joinPort) throws IOException {
         try (var socket = new DatagramSocket()) {
-            socket.connect(new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), joinPort));
+            socket.connect(
+                    new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), joinPort));
             return socket.getLocalAddress().getHostAddress();
         } catch (UncheckedIOException | IllegalArgumentException e) {
             throw new SetupException("No route to " + seedAddress + ". Check the address");
@@ -183,7 +186,8 @@ public final class JoinCommand implements Callable<Integer> {
                                         joinPort,
                                         JoinPort.PATH));
         var pinnedTls =
-                ClientTls.pinnedToIfPresent(Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
+                ClientTls.pinnedToIfPresent(
+                        Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
         try {
             var client =
                     new ApiClient.SingleRequestClient(

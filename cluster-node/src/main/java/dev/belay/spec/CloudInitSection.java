@@ -94,7 +94,8 @@ public record CloudInitSection(CloudInit cloudInit, CloudNetwork network) {
             fields.addError("dns", "expected up to %d IP addresses".formatted(MAX_DNS_SERVERS));
         }
         var networkConfig = fields.multilineText("networkConfig", MAX_BYTES);
-        networkConfig.flatMap(UserData::findNetworkConfigProblem)
+        networkConfig
+                .flatMap(UserData::findNetworkConfigProblem)
                 .ifPresent(reason -> fields.addError("networkConfig", reason));
         if (!fields.has("address") && (gateway.isPresent() || !dns.isEmpty())) {
             fields.addError("address", "missing; required when gateway or dns is set");

@@ -47,7 +47,9 @@ public final class DeviceReader {
 
     void readSlot(FieldReader deviceFields, String devicePath, Slots.Bus bus) {
         if (deviceFields.has("slot")) {
-            slots.put(devicePath, deviceFields.number("slot", 0, bus.slotCount() - 1, Optional.empty()));
+            slots.put(
+                    devicePath,
+                    deviceFields.number("slot", 0, bus.slotCount() - 1, Optional.empty()));
         }
     }
 

@@ -36,7 +36,8 @@ final class HardwareReader {
                         "auto, x86-64-v2, x86-64-v3, host, a QEMU CPU model such as EPYC, or none (the server's setting); set the number of CPUs with cpus",
                         text -> isValidCpuModel(text.split(CPU_FLAG_SEPARATOR_REGEX, -1)[0]));
         var modelAndFlags =
-                cpu.map(text -> List.of(text.split(CPU_FLAG_SEPARATOR_REGEX, -1))).orElse(List.of());
+                cpu.map(text -> List.of(text.split(CPU_FLAG_SEPARATOR_REGEX, -1)))
+                        .orElse(List.of());
         var timeZone =
                 vmFields.text(
                         "timeZone",
@@ -62,7 +63,8 @@ final class HardwareReader {
      * Reads {@code cpuFlags}, and appends any inline flags from the {@code cpu} field, as in {@code
      * EPYC,+ibpb}.
      */
-    private static Optional<List<String>> readCpuFlags(FieldReader vmFields, List<String> inlineFlags) {
+    private static Optional<List<String>> readCpuFlags(
+            FieldReader vmFields, List<String> inlineFlags) {
         if (!vmFields.has("cpuFlags") && inlineFlags.isEmpty()) {
             return Optional.empty();
         }
@@ -72,13 +74,15 @@ final class HardwareReader {
                                 "cpuFlags",
                                 CpuFlags.ALL.size() + 1,
                                 element ->
-                                        parseCpuFlag(vmFields, element.field(), element.node().asText()))
+                                        parseCpuFlag(
+                                                vmFields, element.field(), element.node().asText()))
                         : List.of(Hardware.AUTO);
         return Optional.of(
                 Stream.concat(
                                 listedFlags.stream(),
                                 inlineFlags.stream()
-                                        .flatMap(text -> parseCpuFlag(vmFields, "cpu", text).stream()))
+                                        .flatMap(text ->
+                                                parseCpuFlag(vmFields, "cpu", text).stream()))
                         .toList());
     }
 

@@ -23,9 +23,13 @@ final class InternalDisks {
      * @param fields collects any errors
      */
     static List<DiskSpec> addTo(
-            List<DiskSpec> declaredDisks, Firmware firmware, Hardware hardware, FieldReader fields) {
+            List<DiskSpec> declaredDisks,
+            Firmware firmware,
+            Hardware hardware,
+            FieldReader fields) {
         var disks =
-                new ArrayList<>(declaredDisks.stream().filter(disk -> !disk.isFirmwareStorage()).toList());
+                new ArrayList<>(
+                        declaredDisks.stream().filter(disk -> !disk.isFirmwareStorage()).toList());
         boolean usesSecureBoot = firmware == Firmware.UEFI_SECURE;
         checkForConflicts(
                 declaredDisks,

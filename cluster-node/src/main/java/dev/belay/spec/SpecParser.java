@@ -73,7 +73,8 @@ public final class SpecParser {
 
     private static Stream<JsonNode> flatten(List<JsonNode> documents) {
         return documents.stream()
-                .flatMap(document -> document.isArray() ? document.valueStream() : Stream.of(document));
+                .flatMap(document ->
+                        document.isArray() ? document.valueStream() : Stream.of(document));
     }
 
     private static Result parseList(List<JsonNode> entries) {

@@ -98,10 +98,12 @@ public final class SpecReader {
     private VmSpec readSpec() {
         var name = readName();
         int cpus = vmFields.number("cpus", 1, MAX_CPUS, Optional.of(1));
-        int memoryMib = vmFields.mebibytes("memoryMiB", MIN_MEMORY_MIB, MAX_MEMORY_MIB, Optional.empty());
+        int memoryMib =
+                vmFields.mebibytes("memoryMiB", MIN_MEMORY_MIB, MAX_MEMORY_MIB, Optional.empty());
         var level = vmFields.choice("level", EnumChoice.LEVEL).orElse(ProtectionLevel.RESTART);
         int priority = vmFields.number("priority", 0, 1000, Optional.of(100));
-        var placement = vmFields.object("placement").map(this::readPlacement).orElse(Placement.ANYWHERE);
+        var placement =
+                vmFields.object("placement").map(this::readPlacement).orElse(Placement.ANYWHERE);
         var kernelBoot = readKernelBoot();
         var disks = vmFields.list("disks", MAX_DISKS, this::readDisk);
         checkUnique("disks", disks.stream().map(DiskSpec::name).toList());
@@ -189,7 +191,8 @@ public final class SpecReader {
     private ShutdownPolicy readShutdown() {
         var defaults = ShutdownPolicy.DEFAULT;
         return new ShutdownPolicy(
-                vmFields.choice("onPowerOff", EnumChoice.ON_POWER_OFF).orElse(defaults.onPowerOff()),
+                vmFields.choice("onPowerOff", EnumChoice.ON_POWER_OFF)
+                        .orElse(defaults.onPowerOff()),
                 vmFields.number(
                         "shutdownSeconds",
                         1,
@@ -214,7 +217,12 @@ public final class SpecReader {
                         "name",
                         vmFields.text("name", 200),
                         "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter");
-        return parseName(vmFields, "name", text, VmName::new, NameSuggestion.messageSuffix(text, "vm"))
+        return parseName(
+                        vmFields,
+                        "name",
+                        text,
+                        VmName::new,
+                        NameSuggestion.messageSuffix(text, "vm"))
                 .orElse(new VmName("unnamed"));
     }
 
@@ -344,7 +352,8 @@ public final class SpecReader {
         }
         deviceReader.readDiskSlot(disk, bus);
         disk.rejectUnknownFields();
-        return new DiskSpec(name, kind, source, format, sizeMiB, readOnly, bus, fastPath, preallocate);
+        return new DiskSpec(
+                name, kind, source, format, sizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
     private static int readSize(FieldReader disk, DiskKind kind, boolean hasFile) {

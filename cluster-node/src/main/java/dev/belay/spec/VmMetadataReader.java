@@ -13,8 +13,10 @@ import java.util.regex.Pattern;
  */
 public final class VmMetadataReader {
     private static final int MAX_DESCRIPTION_LENGTH = 1000;
+
     /** A label is a tag or the name of an anti-affinity group. */
     private static final int MAX_LABEL_LENGTH = 40;
+
     public static final int MAX_LIST_ENTRIES = 16;
     private static final String LABEL_FORMAT_DESCRIPTION =
             "1 to 40 letters, digits, '.', '_' or '-'";
@@ -61,7 +63,10 @@ public final class VmMetadataReader {
     }
 
     private static <T> List<T> readList(
-            FieldReader fields, String field, String expectedFormat, Function<String, Optional<T>> parse) {
+            FieldReader fields,
+            String field,
+            String expectedFormat,
+            Function<String, Optional<T>> parse) {
         return fields
                 .list(
                         field,

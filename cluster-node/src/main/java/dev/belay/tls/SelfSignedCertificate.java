@@ -149,8 +149,7 @@ public final class SelfSignedCertificate {
         var algorithm = new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
         var subject = commonName("Belay on " + nodeName);
         var generator = new V3TBSCertificateGenerator();
-        generator.setSerialNumber(
-                new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
+        generator.setSerialNumber(new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
         generator.setIssuer(subject);
         generator.setSubject(subject);
         generator.setStartDate(new Time(Date.from(now.minus(BACKDATING))));

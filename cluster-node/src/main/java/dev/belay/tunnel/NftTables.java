@@ -15,8 +15,10 @@ import java.time.Duration;
 final class NftTables {
     private static final int AF_NETLINK = 16;
     private static final int NETLINK_NETFILTER = 12;
+
     /** The message type, with the nftables subsystem ID in the high byte. */
     private static final short NFT_MSG_GETTABLE = 10 << 8 | 1;
+
     private static final short NLM_F_REQUEST = 1;
     private static final byte FAMILY_INET = 1;
     private static final short NFTA_TABLE_NAME = 1;
@@ -35,7 +37,11 @@ final class NftTables {
         var name = (table + "\0").getBytes(US_ASCII);
         int length = HEADER_BYTES + 4 + (name.length + 3 & ~3);
         var request = ByteBuffer.allocate(length).order(ByteOrder.nativeOrder());
-        request.putInt(length).putShort(NFT_MSG_GETTABLE).putShort(NLM_F_REQUEST).putInt(1).putInt(0);
+        request.putInt(length)
+                .putShort(NFT_MSG_GETTABLE)
+                .putShort(NLM_F_REQUEST)
+                .putInt(1)
+                .putInt(0);
         request.put(FAMILY_INET).put((byte) 0).putShort((short) 0);
         request.putShort((short) (4 + name.length))
                 .putShort(NFTA_TABLE_NAME)

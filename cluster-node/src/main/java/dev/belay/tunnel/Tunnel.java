@@ -420,7 +420,8 @@ public final class Tunnel {
                                     .keyOf(self)
                                     .flatMap(NodeKey::nextKey)
                                     .equals(nextKey.map(TunnelKey::publicKey));
-            pollsSinceNextKeyPublished = isPublished && allNodesUp ? pollsSinceNextKeyPublished + 1 : 0;
+            pollsSinceNextKeyPublished =
+                    isPublished && allNodesUp ? pollsSinceNextKeyPublished + 1 : 0;
             if (pollsSinceNextKeyPublished > POLLS_BEFORE_KEY_ROTATION) {
                 nextKey.orElseThrow().write(settings.keyFile());
                 Files.delete(settings.nextKeyFile());

@@ -191,7 +191,8 @@ final class TunnelDevice {
     }
 
     private String wireGuardConfig(TunnelKey key, List<TunnelPeer> peers) {
-        return "[Interface]\nPrivateKey = %s\nListenPort = %d\n".formatted(key.privateKey(), wireGuardPort)
+        return "[Interface]\nPrivateKey = %s\nListenPort = %d\n"
+                        .formatted(key.privateKey(), wireGuardPort)
                 + peers.stream().map(this::peerSections).collect(joining());
     }
 
@@ -258,7 +259,8 @@ final class TunnelDevice {
     private void installRulesAndBlockPlaintext(List<TunnelPeer> peers) throws IOException {
         addRules(
                 "pref %d ipproto 6 sport %d lookup %d"
-                        .formatted(PROBE_PRIORITY_AND_TABLE, wireGuardPort, PROBE_PRIORITY_AND_TABLE),
+                        .formatted(
+                                PROBE_PRIORITY_AND_TABLE, wireGuardPort, PROBE_PRIORITY_AND_TABLE),
                 "pref %d ipproto 17 sport %d dport %d lookup main"
                         .formatted(BYPASS_RULE_PRIORITY, wireGuardPort, wireGuardPort),
                 "pref %d ipproto 6 sport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
@@ -346,7 +348,9 @@ final class TunnelDevice {
                                         .formatted(
                                                 peer.address(),
                                                 source,
-                                                peer.sendEncrypted() ? "" : " sport " + wireGuardPort))
+                                                peer.sendEncrypted()
+                                                        ? ""
+                                                        : " sport " + wireGuardPort))
                         .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         var tunneledAddresses =

@@ -83,7 +83,8 @@ public final class TunnelKey {
             var curve = NamedParameterSpec.X25519;
             var keyFactory = KeyFactory.getInstance("X25519");
             var agreement = KeyAgreement.getInstance("X25519");
-            agreement.init(keyFactory.generatePrivate(new XECPrivateKeySpec(curve, privateKeyBytes)));
+            agreement.init(
+                    keyFactory.generatePrivate(new XECPrivateKeySpec(curve, privateKeyBytes)));
             agreement.doPhase(
                     keyFactory.generatePublic(new XECPublicKeySpec(curve, BASE_POINT)), true);
             return Base64.getEncoder().encodeToString(agreement.generateSecret());

@@ -23,6 +23,7 @@ import java.util.stream.Stream;
  * The desired state of a node's WireGuard tunnel, derived from the journal (the replicated cluster
  * log). The plan is saved in a file, because a node needs the tunnel before it can read the
  * journal.
+ *
  * @param version the number of journal events that the plan reflects; higher is newer
  * @param portsClosed whether Belay's ports reject traffic from outside the tunnel
  */
@@ -46,11 +47,13 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
 
     private static final String VERSION_PREFIX = "changes ";
     private static final String PORTS_CLOSED_LINE = "closed";
+
     /**
      * These two tokens are part of the file format. They record whether this node uses the tunnel
      * to a peer in both directions, or only for receiving.
      */
     private static final String SEND_ENCRYPTED_TOKEN = "speaks";
+
     private static final String RECEIVE_ONLY_TOKEN = "hears";
     private static final int FIELD_COUNT = 4;
     private static final int FIELD_COUNT_WITH_NEXT_KEY = 5;
@@ -68,6 +71,7 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
      *
      * <p>To disable encryption, a node first opens its ports. It sends plaintext only once the
      * ports of all nodes are open.
+     *
      * @param otherNodes the nodes with which this node communicates
      * @param reachableKeys the keys of the peers that have responded through the tunnel
      */
@@ -102,14 +106,18 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
         boolean isTunnelUnused =
                 peers.stream().noneMatch(TunnelPeer::sendEncrypted)
                         && nodeKeys.stream()
-                                .noneMatch(nodeKey -> nodeKey.sendsEncrypted() || nodeKey.portsClosed());
+                                .noneMatch(nodeKey ->
+                                        nodeKey.sendsEncrypted() || nodeKey.portsClosed());
         boolean anyPortsClosed = nodeKeys.stream().anyMatch(NodeKey::portsClosed);
         return new TunnelPlan(
                 encryption.version(),
                 isTunnelUnused
                         ? List.of()
                         : nodeKeys.stream()
-                                .map(nodeKey -> toPeer(nodeKey, anyPortsClosed && sendsEncryptedTo(nodeKey)))
+                                .map(nodeKey ->
+                                        toPeer(
+                                                nodeKey,
+                                                anyPortsClosed && sendsEncryptedTo(nodeKey)))
                                 .sorted(BY_NAME)
                                 .toList(),
                 false);

@@ -80,7 +80,8 @@ public record WireGuard(Implementation implementation, String reason) {
                         switch (reason) {
                             case NO_WG_COMMAND -> "Install the wireguard-tools package";
                             case NO_PERMISSION -> "Run as root. In Docker, add --cap-add NET_ADMIN";
-                            case NO_TUN_DEVICE -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
+                            case NO_TUN_DEVICE ->
+                                    "Run modprobe tun. In Docker, add --device /dev/net/tun";
                             default ->
                                     "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go";
                         })

@@ -50,7 +50,12 @@ class DiskTransferTest {
                         runningJob ->
                                 new DiskTransfer(
                                                 new LibvirtJobContext(
-                                                        null, null, null, null, staging, runningJob))
+                                                        null,
+                                                        null,
+                                                        null,
+                                                        null,
+                                                        staging,
+                                                        runningJob))
                                         .copyToStaging(spec, copyDirectory));
         var progress = new ProgressChannel(job);
 

@@ -70,7 +70,8 @@ class RetainedDisksTest {
 
     @Test
     void rejectsDefinitionThatOmitsRetainedDisk() {
-        assertThatThrownBy(() -> retainedDisks.requireAllOriginalsIn(specWithFiles("/root", "/other")))
+        assertThatThrownBy(
+                        () -> retainedDisks.requireAllOriginalsIn(specWithFiles("/root", "/other")))
                 .hasMessageContaining("removed.xml");
     }
 }

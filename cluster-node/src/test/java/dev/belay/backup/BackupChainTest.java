@@ -24,6 +24,7 @@ class BackupChainTest {
 
     /**
      * Creates a backup, and returns a warning if its parent is damaged.
+     *
      * @param keepCount the number of backups to keep, or 0 to keep all
      */
     private Optional<String> createBackup(int number, int keepCount) throws IOException {
@@ -55,7 +56,8 @@ class BackupChainTest {
                                     .isEmpty());
             if (number >= 3 && number <= 20) {
                 assertThat(backups).hasSizeBetween(4, 7);
-                assertThat(backupDirectory(number).parentBackup().isPresent()).isEqualTo(number % 4 != 0);
+                assertThat(backupDirectory(number).parentBackup().isPresent())
+                        .isEqualTo(number % 4 != 0);
             }
         }
     }
@@ -80,7 +82,9 @@ class BackupChainTest {
         bytes[500] = 1;
         Files.write(image, bytes);
 
-        assertThat(BackupVerification.verifyImage(backupDirectory(2).path().resolve("root.qcow2"), _ -> {}))
+        assertThat(
+                        BackupVerification.verifyImage(
+                                backupDirectory(2).path().resolve("root.qcow2"), _ -> {}))
                 .get()
                 .asString()
                 .contains("web-1");
@@ -91,7 +95,8 @@ class BackupChainTest {
     @Test
     void verificationOutputShowsWaitReasonBeforeResult() throws IOException {
         createBackup(1, 0);
-        Files.writeString(backupDirectory(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
+        Files.writeString(
+                backupDirectory(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
         var store =
                 new LocalBackupStore((_, waitListener, work) -> {
                     waitListener.accept("disk copies");
@@ -99,7 +104,8 @@ class BackupChainTest {
                 });
 
         var output = new ByteArrayOutputStream();
-        try (var job = store.verify(backupDirectory(1).path().toString()).toCompletableFuture().join()) {
+        try (var job =
+                store.verify(backupDirectory(1).path().toString()).toCompletableFuture().join()) {
             for (var line = job.read(); line.length > 0; line = job.read()) {
                 output.write(line);
             }
@@ -143,9 +149,14 @@ class BackupChainTest {
                         .begin("web-3", TestBackups.context("a", "web1", "manual"), 1);
         writer.complete(512, _ -> {});
 
-        var pruneResult = writer.prune((_, removal) -> removal.run(Set.of(backupDirectory(2).path().toString())));
+        var pruneResult =
+                writer.prune(
+                        (_, removal) -> removal.run(Set.of(backupDirectory(2).path().toString())));
 
-        assertThat(pruneResult.warnings()).singleElement().asString().contains("web-2", "still needs");
+        assertThat(pruneResult.warnings())
+                .singleElement()
+                .asString()
+                .contains("web-2", "still needs");
         assertThat(BackupDirectory.listIn(backupRoot)).hasSize(3);
         assertThat(writer.prune(RemovalGuard.NONE).removed()).containsExactly("web-1", "web-2");
     }

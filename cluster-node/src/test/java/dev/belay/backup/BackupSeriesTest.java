@@ -65,19 +65,22 @@ class BackupSeriesTest {
         Files.writeString(target.resolve("truncated/root.qcow2"), "");
         var pruneResult = backups.saveAndPrune("new", CONTEXT, 2);
         assertThat(pruneResult.removed()).isEmpty();
-        assertThat(pruneResult.warnings()).singleElement().asString().contains("truncated is damaged");
+        assertThat(pruneResult.warnings())
+                .singleElement()
+                .asString()
+                .contains("truncated is damaged");
     }
 
     @Test
-    void keepsRenamedModifiedAndProtectedBackups(@TempDir Path otherDirectory)
-            throws IOException {
+    void keepsRenamedModifiedAndProtectedBackups(@TempDir Path otherDirectory) throws IOException {
         for (var name : List.of("a", "b", "c")) {
             backups.saveAndPrune(name, CONTEXT, 0);
         }
         Files.move(target.resolve("a"), target.resolve("before-upgrade"));
         Files.writeString(target.resolve("b/notes.txt"), "mine");
         var link = Files.createSymbolicLink(otherDirectory.resolve("link"), target);
-        var pruneResult = backups.saveAndPrune("new", CONTEXT, 1, link.resolve("c").toString(), "/not/here");
+        var pruneResult =
+                backups.saveAndPrune("new", CONTEXT, 1, link.resolve("c").toString(), "/not/here");
         assertThat(backups.backupNames()).containsExactly("b", "before-upgrade", "c", "new");
         assertThat(pruneResult.warnings()).hasSize(2);
     }
@@ -179,6 +182,7 @@ class BackupSeriesTest {
                         List.of(),
                         List.of());
 
-        assertThat(backups.saveAndPrune("new", restoredContext, 1).removed()).containsExactly("old");
+        assertThat(backups.saveAndPrune("new", restoredContext, 1).removed())
+                .containsExactly("old");
     }
 }

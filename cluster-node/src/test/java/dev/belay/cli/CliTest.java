@@ -64,7 +64,8 @@ class CliTest {
     @BeforeEach
     void writeSpec() throws IOException {
         specFile =
-                Files.writeString(directory.resolve("web.json"), TestNode.validVmSpec("web")).toString();
+                Files.writeString(directory.resolve("web.json"), TestNode.validVmSpec("web"))
+                        .toString();
     }
 
     @AfterEach
@@ -350,7 +351,8 @@ class CliTest {
 
     @Test
     void stopsAndStartsAllVms() throws IOException {
-        var mailSpec = Files.writeString(directory.resolve("mail.json"), TestNode.validVmSpec("mail"));
+        var mailSpec =
+                Files.writeString(directory.resolve("mail.json"), TestNode.validVmSpec("mail"));
         belay("vm create -f " + specFile);
         belay("vm create -f " + mailSpec);
 

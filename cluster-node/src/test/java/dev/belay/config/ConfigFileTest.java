@@ -205,7 +205,11 @@ class ConfigFileTest {
     @ParameterizedTest
     @MethodSource("invalidHocon")
     void reportsRootCauseOfSyntaxError(String text, String expectedLine, String expectedText) {
-        assertThat(errorsIn(text)).first().asString().startsWith(expectedLine).contains(expectedText);
+        assertThat(errorsIn(text))
+                .first()
+                .asString()
+                .startsWith(expectedLine)
+                .contains(expectedText);
     }
 
     @Test

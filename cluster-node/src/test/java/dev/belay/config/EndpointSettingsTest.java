@@ -41,7 +41,8 @@ class EndpointSettingsTest {
 
         assertThat(load("").isExposedWithoutToken()).isFalse();
         assertThat(load("address = 0.0.0.0").isExposedWithoutToken()).isTrue();
-        assertThat(load("address = 0.0.0.0, token-file = " + tokenFile).isExposedWithoutToken()).isFalse();
+        assertThat(load("address = 0.0.0.0, token-file = " + tokenFile).isExposedWithoutToken())
+                .isFalse();
     }
 
     @ParameterizedTest

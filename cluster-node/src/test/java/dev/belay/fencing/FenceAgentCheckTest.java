@@ -70,7 +70,8 @@ class FenceAgentCheckTest {
     @Test
     void reportsMissingAndStorageOnlyAgents() throws Exception {
         var missingAgent = new FenceAgentSettings("/no/such/fence_agent", TIMEOUT, Map.of());
-        var storageAgent = fakeAgent("fence_san", FakeFenceAgent.bodyWithActions("on", "off", "status"));
+        var storageAgent =
+                fakeAgent("fence_san", FakeFenceAgent.bodyWithActions("on", "off", "status"));
 
         assertThat(new FenceAgentCheck().test(missingAgent, TIMEOUT).error())
                 .hasValueSatisfying(error -> assertThat(error).contains("could not be run"));
@@ -88,7 +89,10 @@ class FenceAgentCheckTest {
         assertThat(directory.resolve("input.log")).doesNotExist();
 
         // A program that provides no metadata may not support the other standard actions either.
-        assertThat(new FenceAgentCheck().test(fakeAgent("fence_custom", "exit 0"), TIMEOUT).wasTested())
+        assertThat(
+                        new FenceAgentCheck()
+                                .test(fakeAgent("fence_custom", "exit 0"), TIMEOUT)
+                                .wasTested())
                 .isFalse();
         assertThat(recordedActions()).containsExactly("action=metadata");
     }

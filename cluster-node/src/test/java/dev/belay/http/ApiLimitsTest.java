@@ -16,7 +16,8 @@ class ApiLimitsTest {
         try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(2, DEFAULT_RATE))) {
             assertThat(node.createVm("web").status()).isEqualTo(201);
 
-            var twoSpecs = "[%s, %s]".formatted(TestNode.validVmSpec("db"), TestNode.validVmSpec("mail"));
+            var twoSpecs =
+                    "[%s, %s]".formatted(TestNode.validVmSpec("db"), TestNode.validVmSpec("mail"));
             assertProblem(
                     node.send("POST", "/api/v1/vms", "application/json", twoSpecs),
                     409,

@@ -358,7 +358,9 @@ public final class FakeCluster
     }
 
     public void quarantineAlpha() {
-        alphaState = ((ServerState.Live) alphaState).withFailures(new FailureHistory(3, List.of(1L, 2L, 3L), true));
+        alphaState =
+                ((ServerState.Live) alphaState)
+                        .withFailures(new FailureHistory(3, List.of(1L, 2L, 3L), true));
     }
 
     /** Marks alpha's uplink as failed and the health of its memory as unknown. */
@@ -439,7 +441,9 @@ public final class FakeCluster
                     deliver(
                             vm,
                             new VmInput.ReplicaStarted(
-                                    replicaId, "", List.of(new VmInput.Timing("QEMU started", 42))));
+                                    replicaId,
+                                    "",
+                                    List.of(new VmInput.Timing("QEMU started", 42))));
             case VmAction.StopReplica(var replicaId, _) ->
                     deliver(
                             vm,
@@ -483,7 +487,9 @@ public final class FakeCluster
         deliver(
                 vm,
                 new VmInput.FenceProved(
-                        ALPHA, incarnation, new FencingProof(FencingProof.Kind.LEASE, "", START_TIME)));
+                        ALPHA,
+                        incarnation,
+                        new FencingProof(FencingProof.Kind.LEASE, "", START_TIME)));
     }
 
     synchronized VmState state(VmName vm) {
@@ -559,7 +565,9 @@ public final class FakeCluster
             alphaStatus = "up";
         }
         var snapshot = ClusterObserver.observe(this);
-        drill = drill.map(currentDrill -> currentDrill.update(snapshot, wasIsolationDetected, false));
+        drill =
+                drill.map(
+                        currentDrill -> currentDrill.update(snapshot, wasIsolationDetected, false));
         return drill;
     }
 
@@ -577,7 +585,8 @@ public final class FakeCluster
     public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {
         lastBackupParameters = Optional.of(parameters);
-        return openGuestEndpoint(GuestEndpoint.PICTURE).thenApply(opened -> opened.map(ProgressChannel::decode));
+        return openGuestEndpoint(GuestEndpoint.PICTURE)
+                .thenApply(opened -> opened.map(ProgressChannel::decode));
     }
 
     private static Map<String, String> formatsFromFileNames(VmSpec spec) {
@@ -585,7 +594,8 @@ public final class FakeCluster
         for (var disk : spec.disks()) {
             disk.path()
                     .ifPresent(path ->
-                            formatsByDisk.put(disk.name(), ImageNames.inferFormat(path).orElse("raw")));
+                            formatsByDisk.put(
+                                    disk.name(), ImageNames.inferFormat(path).orElse("raw")));
         }
         return formatsByDisk;
     }
@@ -1001,6 +1011,7 @@ public final class FakeCluster
     @SuppressWarnings("NullAway")
     public CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query) {
-        return openGuestEndpoint(((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
+        return openGuestEndpoint(
+                ((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
     }
 }

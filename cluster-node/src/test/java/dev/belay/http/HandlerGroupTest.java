@@ -32,7 +32,8 @@ class HandlerGroupTest {
         assertThat(new HandlerGroup().submit(() -> true).join()).isTrue();
 
         signal.completeExceptionally(new IllegalStateException("failed"));
-        waitingHandlers.forEach(handler -> assertThatThrownBy(handler::join).hasRootCauseMessage("failed"));
+        waitingHandlers.forEach(
+                handler -> assertThatThrownBy(handler::join).hasRootCauseMessage("failed"));
         assertThat(handlers.submit(() -> Thread.currentThread().isVirtual()).join()).isTrue();
     }
 

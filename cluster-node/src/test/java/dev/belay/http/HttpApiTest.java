@@ -548,7 +548,8 @@ class HttpApiTest {
     @ParameterizedTest
     @CsvSource({"only, delta", "prefer, delta", "avoid, delta", "only, gamma"})
     void rejectsUnknownServerInPlacement(String field, String serverName) {
-        var placement = "{\"placement\": {\"%s\": [\"alpha\", \"%s\"]}, ".formatted(field, serverName);
+        var placement =
+                "{\"placement\": {\"%s\": [\"alpha\", \"%s\"]}, ".formatted(field, serverName);
         var response = postVmSpec(TestNode.validVmSpec("web").replaceFirst("\\{", placement));
 
         assertProblem(

@@ -50,7 +50,8 @@ class HttpsRedirectTest {
         try (var client =
                 HttpClient.newBuilder()
                         .followRedirects(HttpClient.Redirect.NORMAL)
-                        .sslContext(ClientTls.pinnedToIfPresent(Optional.of(certificate.fingerprint())))
+                        .sslContext(
+                                ClientTls.pinnedToIfPresent(Optional.of(certificate.fingerprint())))
                         .build()) {
             var page =
                     client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());

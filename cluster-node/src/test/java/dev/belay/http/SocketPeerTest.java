@@ -55,11 +55,22 @@ class SocketPeerTest {
 
     @Test
     void recognizesRootOnlyOnEstablishedSocketWithInode() throws IOException {
-        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 77)).isRootOrNodeUser()).isTrue();
-        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 65534, 77)).isRootOrNodeUser())
+        assertThat(
+                        peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 77))
+                                .isRootOrNodeUser())
+                .isTrue();
+        assertThat(
+                        peerWithTcpEntry(
+                                        tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 65534, 77))
+                                .isRootOrNodeUser())
                 .isFalse();
-        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 0)).isRootOrNodeUser()).isFalse();
-        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77)).isRootOrNodeUser())
+        assertThat(
+                        peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 0))
+                                .isRootOrNodeUser())
+                .isFalse();
+        assertThat(
+                        peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77))
+                                .isRootOrNodeUser())
                 .isFalse();
     }
 
@@ -69,7 +80,9 @@ class SocketPeerTest {
      */
     @Test
     void ignoresOtherConnectionFromSamePort() throws IOException {
-        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77)).isRootOrNodeUser())
+        assertThat(
+                        peerWithTcpEntry(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77))
+                                .isRootOrNodeUser())
                 .isFalse();
     }
 

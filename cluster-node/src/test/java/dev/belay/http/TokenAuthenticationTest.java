@@ -232,11 +232,17 @@ class TokenAuthenticationTest {
     void endpointIsExposedUnlessItHasTokenOrBindsToLoopback() {
         var noToken = new SharedTokenAuth(Optional.empty());
 
-        assertThat(new Endpoint("0.0.0.0", 1, noToken, Optional.empty()).isExposedWithoutToken()).isTrue();
-        assertThat(new Endpoint("192.0.2.1", 1, noToken, Optional.empty()).isExposedWithoutToken()).isTrue();
-        assertThat(new Endpoint("0.0.0.0", 1, authenticator, Optional.empty()).isExposedWithoutToken())
+        assertThat(new Endpoint("0.0.0.0", 1, noToken, Optional.empty()).isExposedWithoutToken())
+                .isTrue();
+        assertThat(new Endpoint("192.0.2.1", 1, noToken, Optional.empty()).isExposedWithoutToken())
+                .isTrue();
+        assertThat(
+                        new Endpoint("0.0.0.0", 1, authenticator, Optional.empty())
+                                .isExposedWithoutToken())
                 .isFalse();
-        assertThat(new Endpoint("127.0.0.1", 1, noToken, Optional.empty()).isExposedWithoutToken()).isFalse();
-        assertThat(new Endpoint("localhost", 1, noToken, Optional.empty()).isExposedWithoutToken()).isFalse();
+        assertThat(new Endpoint("127.0.0.1", 1, noToken, Optional.empty()).isExposedWithoutToken())
+                .isFalse();
+        assertThat(new Endpoint("localhost", 1, noToken, Optional.empty()).isExposedWithoutToken())
+                .isFalse();
     }
 }

@@ -2,8 +2,8 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.hyperVSettings;
 import static dev.belay.importer.SampleDescriptions.expectImportError;
+import static dev.belay.importer.SampleDescriptions.hyperVSettings;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -114,7 +114,11 @@ class HyperVReaderTest {
 
     @Test
     void rejectsOutOfBoundsCountsAndOffsets() {
-        assertThat(expectImportError(minimalVmcx().putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, -1).array()))
+        assertThat(
+                        expectImportError(
+                                minimalVmcx()
+                                        .putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, -1)
+                                        .array()))
                 .contains("out of bounds");
         assertThat(
                         expectImportError(

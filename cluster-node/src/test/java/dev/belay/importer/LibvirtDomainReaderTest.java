@@ -83,7 +83,8 @@ class LibvirtDomainReaderTest {
     @Test
     void rejectsGuestsThatCannotRunOnX86Kvm() {
         assertThat(expectImportError(LIBVIRT_XML.replace("x86_64", "aarch64"))).contains("aarch64");
-        assertThat(expectImportError(LIBVIRT_XML.replace(">hvm<", ">xen<"))).contains("paravirtualized");
+        assertThat(expectImportError(LIBVIRT_XML.replace(">hvm<", ">xen<")))
+                .contains("paravirtualized");
         assertThat(expectImportError(LIBVIRT_XML.replace(">hvm<", ">exe<"))).contains("container");
     }
 

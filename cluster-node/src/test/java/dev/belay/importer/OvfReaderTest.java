@@ -102,7 +102,8 @@ class OvfReaderTest {
     void rejectsUndeclaredDisksAndDeltaDisks() {
         assertThat(expectImportError(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\"")))
                 .contains("file 'f9'");
-        assertThat(expectImportError(OVF.replace("/disk/app", "/disk/lost"))).contains("disk 'lost'");
+        assertThat(expectImportError(OVF.replace("/disk/app", "/disk/lost")))
+                .contains("disk 'lost'");
         assertThat(expectImportError(OVF.replace("capacity=\"4096\"", "parentRef=\"db\"")))
                 .contains("changes");
     }

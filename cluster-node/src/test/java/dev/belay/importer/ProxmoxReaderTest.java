@@ -82,15 +82,18 @@ class ProxmoxReaderTest {
 
     @Test
     void rejectsOutOfRangeNumbers() {
-        assertThat(expectImportError(PROXMOX_CONFIG.replace("tag=30", "tag=4095"))).contains("VLAN ID", "4095");
-        assertThat(expectImportError(PROXMOX_CONFIG.replace("2T", "99999999999T"))).contains("disk size");
+        assertThat(expectImportError(PROXMOX_CONFIG.replace("tag=30", "tag=4095")))
+                .contains("VLAN ID", "4095");
+        assertThat(expectImportError(PROXMOX_CONFIG.replace("2T", "99999999999T")))
+                .contains("disk size");
         assertThat(expectImportError(PROXMOX_CONFIG.replace("cores: 3", "cores: 9999999999")))
                 .contains("CPU count");
     }
 
     @Test
     void rejectsContainer() {
-        assertThat(expectImportError("arch: amd64\nmemory: 512\nrootfs: tank:a\n")).contains("container");
+        assertThat(expectImportError("arch: amd64\nmemory: 512\nrootfs: tank:a\n"))
+                .contains("container");
     }
 
     @Test

@@ -11,8 +11,9 @@ import java.util.TreeMap;
 /**
  * Generates the configuration of a Linux VM in the formats of other hypervisors. The VM has one
  * CPU, one disk and one NIC.
+ *
  * @param diskFile the disk's path as it appears in the configuration; its extension determines the
- * declared disk format
+ *     declared disk format
  */
 public record TestVmDescriptions(
         String name,
@@ -287,7 +288,8 @@ public record TestVmDescriptions(
                 children.computeIfAbsent(parts[0], _ -> new TreeMap<>()).put(parts[1], value);
             }
         });
-        children.forEach((child, childSettings) -> content.append(toXmlElement(child, childSettings)));
+        children.forEach(
+                (child, childSettings) -> content.append(toXmlElement(child, childSettings)));
         return "<%1$s>\r\n%2$s</%1$s>\r\n".formatted(tag, content);
     }
 

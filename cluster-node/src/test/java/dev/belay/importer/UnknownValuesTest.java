@@ -23,13 +23,15 @@ class UnknownValuesTest {
         hyperVSettings.put("properties/subtype", 2);
 
         assertThat(expectImportError(VmcxWriter.write(hyperVSettings))).contains("subtype: '2'");
-        assertThat(expectImportError(VMX.replace("\"efi\"", "\"efi.\""))).contains("firmware: 'efi.'");
+        assertThat(expectImportError(VMX.replace("\"efi\"", "\"efi.\"")))
+                .contains("firmware: 'efi.'");
         assertThat(expectImportError(OVF.replace("\"efi\"", "\"pc\""))).contains("firmware: 'pc'");
         assertThat(expectImportError(OVF.replace("<Name>", "<BiosType>9</BiosType><Name>")))
                 .contains("BiosType: '9'");
         assertThat(expectImportError(PROXMOX_CONFIG.replace("ovmf", "OVMF")))
                 .contains("'OVMF'", "seabios, ovmf");
-        assertThat(expectImportError(LIBVIRT_XML.replace("'efi'", "'uefi'"))).contains("firmware: 'uefi'");
+        assertThat(expectImportError(LIBVIRT_XML.replace("'efi'", "'uefi'")))
+                .contains("firmware: 'uefi'");
         assertThat(
                         expectImportError(
                                 SampleDescriptions.xvaDescription(
@@ -42,7 +44,8 @@ class UnknownValuesTest {
         assertThat(expectImportError(VMX.replace("\"true\"", "\"ture\"")))
                 .contains("nvme0:0.present: 'ture'");
         assertThat(expectImportError("memory: 64\nagent: 1 # on\n")).contains("agent: '1 # on'");
-        assertThat(expectImportError(OVF.replace(">17<", ">32<"))).contains("resource type", "'32'");
+        assertThat(expectImportError(OVF.replace(">17<", ">32<")))
+                .contains("resource type", "'32'");
     }
 
     @Test

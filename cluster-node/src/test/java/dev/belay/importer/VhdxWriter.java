@@ -21,6 +21,7 @@ import java.util.zip.CRC32C;
 public final class VhdxWriter {
     private static final int MIB = 1 << 20;
     private static final int SECTOR_BYTES = 512;
+
     /**
      * The number of blocks that share a sector bitmap. In the block table, the bitmap's entry
      * follows the entries of these blocks.

@@ -75,7 +75,8 @@ class VmDescriptionParserTest {
     void acceptsXmlWithManyEscapedCharacters() {
         var description = "<description>" + "&lt;".repeat(110_000) + "</description><name>";
 
-        assertThat(parseSingleVm(LIBVIRT_XML.replace("<name>", description)).name()).contains("ledger");
+        assertThat(parseSingleVm(LIBVIRT_XML.replace("<name>", description)).name())
+                .contains("ledger");
     }
 
     @Test
@@ -85,13 +86,15 @@ class VmDescriptionParserTest {
 
     @Test
     void rejectsTooManyElementsOrLines() {
-        assertThat(expectImportError("<domain>" + "<a/>".repeat(200_000))).contains("200000 elements");
+        assertThat(expectImportError("<domain>" + "<a/>".repeat(200_000)))
+                .contains("200000 elements");
         assertThat(expectImportError(VMX + "\n".repeat(20_000))).contains("20000 lines");
     }
 
     @Test
     void rejectsOversizedFile() {
-        assertThat(expectImportError(new byte[VmDescriptionParser.MAX_BYTES + 1])).contains("4 MiB");
+        assertThat(expectImportError(new byte[VmDescriptionParser.MAX_BYTES + 1]))
+                .contains("4 MiB");
     }
 
     @Test
@@ -112,7 +115,8 @@ class VmDescriptionParserTest {
     @Test
     void rejectsUnknownFormatAndListsSupportedFormats() {
         assertThat(expectImportError("")).contains("empty", ".vmx");
-        assertThat(expectImportError("name: web\nmemoryMiB: 512\n")).contains("not a VM description");
+        assertThat(expectImportError("name: web\nmemoryMiB: 512\n"))
+                .contains("not a VM description");
         assertThat(expectImportError("QFI\0\nmemsize = 512\n")).contains("not a VM description");
         assertThat(expectImportError("<html/>")).contains("'html'");
     }
@@ -120,10 +124,12 @@ class VmDescriptionParserTest {
     @Test
     void usesDeclaredEncoding() {
         var xml =
-                "<?xml version='1.0' encoding='ISO-8859-1'?>" + LIBVIRT_XML.replace("ledger<", "café<");
+                "<?xml version='1.0' encoding='ISO-8859-1'?>"
+                        + LIBVIRT_XML.replace("ledger<", "café<");
 
         assertThat(parseSingleVm(xml.getBytes(ISO_8859_1)).name()).contains("café");
-        assertThat(expectImportError(xml.replace("ISO-8859-1", "runes"))).contains("encoding 'runes'");
+        assertThat(expectImportError(xml.replace("ISO-8859-1", "runes")))
+                .contains("encoding 'runes'");
     }
 
     @Test

@@ -65,7 +65,10 @@ class VmMappingTest {
         assertThat(spec.guestAgent()).isTrue();
         assertThat(spec.firmware()).isEqualTo(Firmware.UEFI_SECURE);
         assertThat(spec.hardware())
-                .isEqualTo(Hardware.UNSPECIFIED.withTpm(Optional.of(true)).withUuid(Optional.of(UUID)));
+                .isEqualTo(
+                        Hardware.UNSPECIFIED
+                                .withTpm(Optional.of(true))
+                                .withUuid(Optional.of(UUID)));
         assertThat(spec.disks())
                 .containsExactly(
                         disk("disk1", 1536, DiskBus.SATA),
@@ -217,7 +220,8 @@ class VmMappingTest {
 
     @Test
     void omitsVlanWarningWhenFlagSpecifiesVlan() {
-        assertThat(mapVm(VMX, "br0").warnings()).anyMatch(warning -> warning.contains("BRIDGE:VLAN"));
+        assertThat(mapVm(VMX, "br0").warnings())
+                .anyMatch(warning -> warning.contains("BRIDGE:VLAN"));
         assertThat(mapVm(VMX, "br0:4").warnings())
                 .noneMatch(warning -> warning.contains("BRIDGE:VLAN"));
     }
@@ -231,7 +235,8 @@ class VmMappingTest {
     @Test
     void rejectsInvalidNetworkFlags() {
         for (var flag : List.of("", "nat=", "br0:", "br0:0", "br0:4095", "br0:1:2", "br 0")) {
-            assertThat(expectImportError(() -> mapVm(VMX, flag))).contains("[SOURCE=]BRIDGE[:VLAN]");
+            assertThat(expectImportError(() -> mapVm(VMX, flag)))
+                    .contains("[SOURCE=]BRIDGE[:VLAN]");
         }
         assertThat(expectImportError(() -> mapVm(VMX, "br0", "br1"))).contains("twice");
         assertThat(expectImportError(() -> mapVm(VMX, "Ofice=br0")))

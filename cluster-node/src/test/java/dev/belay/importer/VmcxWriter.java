@@ -26,8 +26,9 @@ final class VmcxWriter {
 
     /**
      * Returns the file's contents.
+     *
      * @param settings maps each path below the root key {@code configuration} to an integer,
-     * Boolean or string
+     *     Boolean or string
      */
     static byte[] write(Map<String, Object> settings) {
         var writer = new VmcxWriter();
@@ -63,6 +64,7 @@ final class VmcxWriter {
 
     /**
      * Writes a key and any missing parents.
+     *
      * @param type 3 for an integer, 6 for a string, 8 for a Boolean, 9 for a parent key
      */
     private void writeKey(String path, int type, ByteBuffer value) {

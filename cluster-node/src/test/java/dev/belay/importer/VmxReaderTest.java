@@ -79,6 +79,7 @@ class VmxReaderTest {
 
     @Test
     void rejectsDiskPathWithControlCharacter() {
-        assertThat(expectImportError(VMX.replace("data.vmdk", "data|00.vmdk"))).contains("disk path");
+        assertThat(expectImportError(VMX.replace("data.vmdk", "data|00.vmdk")))
+                .contains("disk path");
     }
 }

@@ -68,7 +68,8 @@ class XvaReaderTest {
         assertThat(vm.guestOs()).contains(GuestOs.WINDOWS);
         assertThat(parseSingleVm(xvaDescription(Map.of("guest_metrics", "Ref:2"))).guestOs())
                 .contains(GuestOs.LINUX);
-        assertThat(parseSingleVm(xvaDescription(Map.of("other_config", genericTemplate))).guestOs()).isEmpty();
+        assertThat(parseSingleVm(xvaDescription(Map.of("other_config", genericTemplate))).guestOs())
+                .isEmpty();
     }
 
     @Test
@@ -88,7 +89,9 @@ class XvaReaderTest {
 
     @Test
     void rejectsDiskReferenceThatIsUnknownOrContainsPath() {
-        assertThat(expectImportError(xvaDescription(Map.of("VBDs", List.of("Ref:99"))))).contains("VBD 'Ref:99'");
-        assertThat(expectImportError(xvaDescription(Map.of("VBDs", List.of("Ref:14"))))).contains("'../Ref:24'");
+        assertThat(expectImportError(xvaDescription(Map.of("VBDs", List.of("Ref:99")))))
+                .contains("VBD 'Ref:99'");
+        assertThat(expectImportError(xvaDescription(Map.of("VBDs", List.of("Ref:14")))))
+                .contains("'../Ref:24'");
     }
 }

@@ -44,7 +44,10 @@ class MappersTest {
 
     @Test
     void mixInHidesComponentByWireName() throws IOException {
-        var mapper = Mappers.fieldsOnlyBuilder().addMixIn(RecordWithWireNames.class, HidingMixIn.class).build();
+        var mapper =
+                Mappers.fieldsOnlyBuilder()
+                        .addMixIn(RecordWithWireNames.class, HidingMixIn.class)
+                        .build();
 
         assertThat(mapper.writeValueAsString(VALUE)).doesNotContain("1").contains("2", "3");
     }

@@ -48,7 +48,8 @@ class PlainTextTest {
 
     @Test
     void returnsOnlyLastLines() {
-        assertThat(PlainText.sanitizedLastLines("one\ntwo\nthree\n\n\n", 2)).isEqualTo("two\nthree\n");
+        assertThat(PlainText.sanitizedLastLines("one\ntwo\nthree\n\n\n", 2))
+                .isEqualTo("two\nthree\n");
         assertThat(PlainText.sanitizedLastLines("", 2)).isEmpty();
         assertThat(PlainText.sanitizedLastLines("\n \u001b[2J\n", 2)).isEmpty();
     }

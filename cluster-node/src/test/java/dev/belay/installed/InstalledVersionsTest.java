@@ -67,7 +67,9 @@ class InstalledVersionsTest {
     @Test
     void keepsQemuThatIsInUse() throws IOException {
         var qemuProcess =
-                new ProcessBuilder(home.resolve("run/qemu-old").resolve(DYNAMIC_LOADER).toString(), "1000")
+                new ProcessBuilder(
+                                home.resolve("run/qemu-old").resolve(DYNAMIC_LOADER).toString(),
+                                "1000")
                         .start();
         try {
             assertThat(cleanUpAtClusterVersion(2)).containsExactlyInAnyOrder("0.1.0", "0.2.0");

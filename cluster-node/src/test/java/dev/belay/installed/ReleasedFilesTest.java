@@ -136,7 +136,8 @@ class ReleasedFilesTest {
                                                 8)))
                         .withNics(
                                 List.of(new NicSpec("br0", "52:54:00:00:00:01", Optional.empty())));
-        var replicaId = new ReplicaId(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
+        var replicaId =
+                new ReplicaId(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
         var manifest = Manifest.starting(replicaId, spec, List.of("bly0.0"), List.of()).toRunning();
 
         try (var releaseLoader = lastReleaseClassLoader()) {

@@ -26,14 +26,19 @@ class LoggingTest {
         var originalOut = System.out;
         System.setOut(
                 new PrintStream(
-                        new BlockingOutputStream(unblocked, capturedOutput), true, StandardCharsets.UTF_8));
+                        new BlockingOutputStream(unblocked, capturedOutput),
+                        true,
+                        StandardCharsets.UTF_8));
         try {
             assertTimeoutPreemptively(Duration.ofSeconds(30), LoggingTest::floodLog);
             assertThat(capturedOutput.size()).isZero();
 
             unblocked.countDown();
             await().atMost(Duration.ofSeconds(30))
-                    .until(() -> capturedOutput.toString(StandardCharsets.UTF_8).contains(MESSAGE + " 99"));
+                    .until(() ->
+                            capturedOutput
+                                    .toString(StandardCharsets.UTF_8)
+                                    .contains(MESSAGE + " 99"));
         } finally {
             unblocked.countDown();
             System.setOut(originalOut);

@@ -22,6 +22,7 @@ class OutOfMemoryExitTest {
     /** Matches two shell arrays in the launcher: the common JVM flags and the node's JVM flags. */
     private static final Pattern LAUNCHER_JVM_FLAGS =
             Pattern.compile("(?s)\n(?:every|node)_java=\\((.*?)\\)");
+
     private static final int MIB = 1 << 20;
 
     @ParameterizedTest

@@ -23,7 +23,8 @@ class SystemdStopTimeoutTest {
         "Failed to connect to bus, 0",
         "'', 0"
     })
-    void extraTimeIsShortestSystemdTimeoutMinusFourMinutes(String systemctlOutput, int extraMinutes) {
+    void extraTimeIsShortestSystemdTimeoutMinusFourMinutes(
+            String systemctlOutput, int extraMinutes) {
         assertThat(SystemdStopTimeout.parse(systemctlOutput.replace('|', '\n')).extraTime())
                 .hasMinutes(extraMinutes);
     }

@@ -19,7 +19,8 @@ class VmNameRegistryTest {
                         LOCALLY_KNOWN_VM::equals,
                         vm -> {
                             journalQueries.add(vm);
-                            return CompletableFuture.completedFuture(vm.equals(VM_CREATED_ELSEWHERE));
+                            return CompletableFuture.completedFuture(
+                                    vm.equals(VM_CREATED_ELSEWHERE));
                         });
 
         assertThat(registry.hasEverExisted(LOCALLY_KNOWN_VM)).isCompletedWithValue(true);

@@ -63,7 +63,9 @@ class VmShardExtractorTest {
      */
     @Test
     void usesOneShardPerVmWhenMembershipIsDynamic() {
-        assertThat(shardCountWithThirdNode(node("witness", Role.WITNESS, true), true)).isEqualTo(VM_COUNT);
-        assertThat(shardCountWithThirdNode(node("gamma", Role.SERVER, true), true)).isEqualTo(VM_COUNT);
+        assertThat(shardCountWithThirdNode(node("witness", Role.WITNESS, true), true))
+                .isEqualTo(VM_COUNT);
+        assertThat(shardCountWithThirdNode(node("gamma", Role.SERVER, true), true))
+                .isEqualTo(VM_COUNT);
     }
 }

@@ -39,14 +39,17 @@ class HostPauseDetectorTest {
 
     @Test
     void delayBetweenClockReadsIsNotReportedAsPause() {
-        var delayedBeforeHardwareRead = new ClockSample(50 * NANOS_PER_MILLI, 103, 3050 * NANOS_PER_MILLI);
-        assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(delayedBeforeHardwareRead)).isNegative();
+        var delayedBeforeHardwareRead =
+                new ClockSample(50 * NANOS_PER_MILLI, 103, 3050 * NANOS_PER_MILLI);
+        assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(delayedBeforeHardwareRead))
+                .isNegative();
         assertThat(
                         delayedBeforeHardwareRead.minPausedNanosUntil(
                                 new ClockSample(
                                         3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI)))
                 .isNegative();
-        var delayedAfterHardwareRead = new ClockSample(50 * NANOS_PER_MILLI, 100, 3050 * NANOS_PER_MILLI);
+        var delayedAfterHardwareRead =
+                new ClockSample(50 * NANOS_PER_MILLI, 100, 3050 * NANOS_PER_MILLI);
         assertThat(
                         delayedAfterHardwareRead.minPausedNanosUntil(
                                 new ClockSample(

@@ -18,7 +18,11 @@ class ToolTest {
     void passesInputAndEnvironmentAndMergesStdoutWithStderr() throws Exception {
         var tool = Tool.of(List.of("sh", "-c", "cat; echo $NAME >&2; exit 3"));
         var input = "ü".repeat(100_000);
-        assertThat(tool.withInput(input).withEnvironment(Map.of("NAME", "web")).start().awaitResult())
+        assertThat(
+                        tool.withInput(input)
+                                .withEnvironment(Map.of("NAME", "web"))
+                                .start()
+                                .awaitResult())
                 .isEqualTo(new Tool.Result(3, input + "web\n"));
     }
 
@@ -53,7 +57,10 @@ class ToolTest {
     @Test
     void interruptCancelsProgramAndKeepsInterruptFlag() {
         Thread.currentThread().interrupt();
-        var outputs = List.of(Tool.run(TIMEOUT, ENDLESS_COMMAND).output(), Tool.of(ENDLESS_COMMAND).run().output());
+        var outputs =
+                List.of(
+                        Tool.run(TIMEOUT, ENDLESS_COMMAND).output(),
+                        Tool.of(ENDLESS_COMMAND).run().output());
         assertThat(Thread.interrupted()).isTrue();
         assertThat(outputs).containsExactly("tail was interrupted", "it was canceled");
     }

@@ -287,7 +287,8 @@ final class KvmScenarios {
                                         .withCpu(Optional.of("x86-64-v2"))
                                         .withRng(Optional.of(true))
                                         .withTpm(Optional.of(true)));
-        try (var network = new VlanNetwork(lab.a, () -> Takeover.announceGuest(lab.qmp(lab.a, 1), 1))) {
+        try (var network =
+                new VlanNetwork(lab.a, () -> Takeover.announceGuest(lab.qmp(lab.a, 1), 1))) {
             VlanNetwork.runIpBatch("link add name taken link up0 type vlan id 20\n");
             assertThat(VlanPort.findProblem(nic).orElseThrow()).contains("taken takes the frames");
             VlanNetwork.runIpBatch("link del taken\n");
@@ -388,8 +389,7 @@ final class KvmScenarios {
         continueAlone(to, survivorEpoch, failedEpoch);
     }
 
-    private void continueAlone(QemuLab server, int survivorEpoch, int peerEpoch)
-            throws Exception {
+    private void continueAlone(QemuLab server, int survivorEpoch, int peerEpoch) throws Exception {
         awaitResult(
                 server.hypervisor()
                         .pairs()

@@ -92,7 +92,10 @@ class LocalImageStoreTest {
     private static DataChannel startImport(
             LocalImageStore imageStore, Path file, Registrar registrar) {
         return new ProgressChannel(
-                imageStore.startImport("debian", file.toString(), registrar).toCompletableFuture().join());
+                imageStore
+                        .startImport("debian", file.toString(), registrar)
+                        .toCompletableFuture()
+                        .join());
     }
 
     /** Reads to the end of the channel, by which time the import has finished changing files. */
@@ -127,7 +130,10 @@ class LocalImageStoreTest {
                 settings.qemuImg(),
                 Files.readString(settings.qemuImg()).replace("81920", "9000000000"));
         var imageStore = storeWithUnlimitedSpace();
-        try (var _ = imageStore.bulkQueue().acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+        try (var _ =
+                        imageStore
+                                .bulkQueue()
+                                .acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var _ =
                         imageStore
                                 .bulkQueue()

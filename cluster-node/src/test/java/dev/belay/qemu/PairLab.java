@@ -167,7 +167,8 @@ final class PairLab implements AutoCloseable {
                         replicaId(primaryEpoch),
                         replicaId(secondaryEpoch),
                         address,
-                        (SyncStage stage, Integer percent) -> progressReports.add(stage + " " + percent));
+                        (SyncStage stage, Integer percent) ->
+                                progressReports.add(stage + " " + percent));
     }
 
     /** Gives the VM a shell and a second disk, /dev/vdb. */
@@ -229,7 +230,8 @@ final class PairLab implements AutoCloseable {
     String establishPair(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         var syncMethod = sync(primary, primaryEpoch, secondary, secondaryEpoch).getFirst().step();
         QemuLab.awaitResult(
-                secondary.hypervisor()
+                secondary
+                        .hypervisor()
                         .pairs()
                         .awaitSync(replicaId(secondaryEpoch), replicaId(primaryEpoch)));
         return syncMethod;
@@ -288,7 +290,8 @@ final class PairLab implements AutoCloseable {
     }
 
     PairQmp storageQmp(QemuLab server, int epoch) {
-        return new PairQmp(replicaId(epoch), () -> server.hypervisor().storageQmp(replicaId(epoch)));
+        return new PairQmp(
+                replicaId(epoch), () -> server.hypervisor().storageQmp(replicaId(epoch)));
     }
 
     @Override

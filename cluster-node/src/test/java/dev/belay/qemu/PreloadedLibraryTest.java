@@ -63,7 +63,9 @@ class PreloadedLibraryTest {
 
         assertThat(qemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
                 .contains("Permission denied");
-        assertThat(qemuImg(fakeZfsLibrary + " " + seekLibrary, "convert", "-n", zeros, image).output())
+        assertThat(
+                        qemuImg(fakeZfsLibrary + " " + seekLibrary, "convert", "-n", zeros, image)
+                                .output())
                 .isEmpty();
         assertThat(Files.mismatch(image, zeros)).isNegative();
     }

@@ -185,10 +185,7 @@ class QemuBuildSelectionTest {
                                         spec("web"),
                                         DiskHistory.HAS_RUN));
         assertThat(qemuBuildOf(secondaryHost, secondary)).contains(oldBuild);
-        awaitResult(
-                primaryHost
-                        .pairs()
-                        .sync(primary, secondary, address, (_, _) -> {}));
+        awaitResult(primaryHost.pairs().sync(primary, secondary, address, (_, _) -> {}));
         awaitResult(secondaryHost.pairs().awaitSync(secondary, primary));
         assertThat(primaryHost.replicas().runningReplicas())
                 .filteredOn(status -> status.replicaId().equals(primary))
@@ -227,24 +224,13 @@ class QemuBuildSelectionTest {
         assertThat(machineTypeOf(target, secondary)).contains(OLD_MACHINE_TYPE);
     }
 
-    private void sync(
-            ReplicaId primary,
-            ReplicaId secondary,
-            PairPurpose purpose,
-            VmSpec spec) {
+    private void sync(ReplicaId primary, ReplicaId secondary, PairPurpose purpose, VmSpec spec) {
         var target = bravo.orElseThrow().pairs();
         var address =
                 awaitResult(
                         target.prepareSecondary(
-                                secondary,
-                                primary,
-                                purpose,
-                                spec,
-                                DiskHistory.HAS_RUN));
-        awaitResult(
-                alpha.orElseThrow()
-                        .pairs()
-                        .sync(primary, secondary, address, (_, _) -> {}));
+                                secondary, primary, purpose, spec, DiskHistory.HAS_RUN));
+        awaitResult(alpha.orElseThrow().pairs().sync(primary, secondary, address, (_, _) -> {}));
         awaitResult(target.awaitSync(secondary, primary));
     }
 

@@ -90,10 +90,12 @@ class QemuInstallationsTest {
         install("11.1.4-b", 2);
         assertThat(installationsConfiguredWith("11.2.0-c").usableBuilds())
                 .containsExactly("11.2.0-c", "11.1.4-b", "11.1.3-a");
-        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version()).isEqualTo("11.2.0");
+        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version())
+                .isEqualTo("11.2.0");
 
         buildsOnAllServers = Set.of("11.1.3-a", "11.1.4-b");
-        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version()).isEqualTo("11.1.4");
+        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version())
+                .isEqualTo("11.1.4");
 
         buildsOnAllServers = Set.of();
         assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version())
@@ -106,7 +108,8 @@ class QemuInstallationsTest {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
 
-        assertThat(installationsConfiguredWith("11.1.3-a").usableBuilds()).containsExactly("11.1.3-a");
+        assertThat(installationsConfiguredWith("11.1.3-a").usableBuilds())
+                .containsExactly("11.1.3-a");
     }
 
     @Test

@@ -178,7 +178,8 @@ public final class QemuLab implements AutoCloseable {
     private QemuHypervisor createHypervisor() {
         var instance = new QemuHypervisor(settings);
         instance.replicas().setListener(events::add);
-        instance.replicas().extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
+        instance.replicas()
+                .extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
         return instance;
     }
 
@@ -195,7 +196,9 @@ public final class QemuLab implements AutoCloseable {
 
     private void renewLease() {
         if (renewing) {
-            hypervisor.replicas().extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
+            hypervisor
+                    .replicas()
+                    .extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
         }
     }
 
@@ -208,7 +211,8 @@ public final class QemuLab implements AutoCloseable {
     }
 
     ReplicaId replicaId(String vm, int epoch) {
-        return new ReplicaId(new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
+        return new ReplicaId(
+                new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
     }
 
     /** Returns the test client's address on the bridge. */

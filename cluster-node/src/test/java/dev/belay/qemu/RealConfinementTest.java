@@ -173,7 +173,9 @@ class RealConfinementTest {
         var data = lab.a.dir.resolve("data.raw");
         qemuImg("create -f raw %s 8M".formatted(lab.a.dir.resolve("bottom.raw")));
         qemuImg("create -f qcow2 -b bottom.raw -F raw " + baseImage);
-        qemuImg("create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s".formatted(data, topImage));
+        qemuImg(
+                "create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s"
+                        .formatted(data, topImage));
         var ownerOnly = PosixFilePermissions.fromString("rw-------");
         for (var file : List.of(baseImage, topImage, data)) {
             Files.setPosixFilePermissions(file, ownerOnly);
@@ -184,7 +186,11 @@ class RealConfinementTest {
                 1,
                 localDisk(topImage),
                 new DiskSpec(
-                        "scratch", DiskKind.EPHEMERAL, Optional.of(baseImage.toString()), "qcow2", 0));
+                        "scratch",
+                        DiskKind.EPHEMERAL,
+                        Optional.of(baseImage.toString()),
+                        "qcow2",
+                        0));
 
         assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
         assertThatThrownBy(() -> openFileViaQmp(lab.storageQmp(lab.a, 1), baseImage, false))
@@ -211,7 +217,9 @@ class RealConfinementTest {
     void rejectsImageWhoseHeaderRefersToForeignFiles() {
         startVm("other", 2, PairLab.disk("root"));
         var topImage = lab.a.dir.resolve("top.qcow2");
-        qemuImg("create -f qcow2 -u -b %s -F raw %s 32M".formatted(rootDiskFile("other"), topImage));
+        qemuImg(
+                "create -f qcow2 -u -b %s -F raw %s 32M"
+                        .formatted(rootDiskFile("other"), topImage));
 
         assertThatThrownBy(() -> startVm(PairLab.VM, 1, localDisk(topImage)))
                 .hasMessageContaining("another VM");

@@ -203,8 +203,14 @@ class RealDataPathTest {
      * per disk.
      */
     private DataChannel verifyCopies(int peerEpoch, boolean repair) {
-        awaitResult(lab.b.hypervisor().inspector().verifyDiskCopies(lab.replicaId(peerEpoch), repair)).close();
-        return awaitResult(lab.a.hypervisor().inspector().verifyDiskCopies(lab.replicaId(1), repair));
+        awaitResult(
+                        lab.b
+                                .hypervisor()
+                                .inspector()
+                                .verifyDiskCopies(lab.replicaId(peerEpoch), repair))
+                .close();
+        return awaitResult(
+                lab.a.hypervisor().inspector().verifyDiskCopies(lab.replicaId(1), repair));
     }
 
     private static String lastLine(DataChannel channel) throws IOException {
@@ -229,7 +235,8 @@ class RealDataPathTest {
         try (var copy = new RandomAccessFile(PairLab.diskFile(lab.b, "data.raw").toFile(), "rws")) {
             copy.seek(20 * MIB + 7);
             copy.write(1);
-            assertThat(lastLine(verifyCopies(2, false))).contains("\"data\":512", "\"repaired\":false");
+            assertThat(lastLine(verifyCopies(2, false)))
+                    .contains("\"data\":512", "\"repaired\":false");
             assertThat(lab.a.events).noneMatch(ReplicaEvent.PeerLost.class::isInstance);
             assertThat(reportedProblems()).contains("The disk copies of web differ");
 

@@ -59,7 +59,9 @@ class RealDevicesTest {
                     lab.spec()
                             .withBoot(PairLab.bootWithArgument(lab.spec(), "belay.shell=10"))
                             .withGuestOs(GuestOs.WINDOWS)
-                            .withHardware(Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(CpuFlags.HYPER_V));
+                            .withHardware(
+                                    Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(
+                                            CpuFlags.HYPER_V));
             var nic = desiredSpec.nics().getFirst();
             var previousSpec =
                     desiredSpec
@@ -109,9 +111,12 @@ class RealDevicesTest {
             if (firmware == Firmware.UEFI_SECURE) {
                 disks.add(DiskSpec.UEFI_VARIABLES);
             }
-            var specWithoutRoot = resolveDevices(originalSpec.withDisks(List.of(data)), originalSpec);
+            var specWithoutRoot =
+                    resolveDevices(originalSpec.withDisks(List.of(data)), originalSpec);
             var spec =
-                    resolveDevices(originalSpec.withDisks(disks).withBootOrder(List.of()), specWithoutRoot)
+                    resolveDevices(
+                                    originalSpec.withDisks(disks).withBootOrder(List.of()),
+                                    specWithoutRoot)
                             .withBootOnce(Optional.of("rescue"));
             var replicaId = lab.replicaId("web", 1);
             var serialLog =

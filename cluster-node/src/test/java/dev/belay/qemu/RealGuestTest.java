@@ -78,7 +78,10 @@ class RealGuestTest {
                         awaitResult(
                                 lab.hypervisor()
                                         .replicas()
-                                        .stop(replicaId.vm(), replicaId.epoch(), StopMode.SHUTDOWN)))
+                                        .stop(
+                                                replicaId.vm(),
+                                                replicaId.epoch(),
+                                                StopMode.SHUTDOWN)))
                 .as("reason for killing the guest")
                 .isEmpty();
         assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(replicaId));

@@ -60,7 +60,8 @@ class RealLoadTest {
                 inspector.sampleLoad();
             }
             double cpuMillisPerSample =
-                    (double) cpuTimeOfAllProcesses().minus(initialCpuTime).toMillis() / SAMPLE_COUNT;
+                    (double) cpuTimeOfAllProcesses().minus(initialCpuTime).toMillis()
+                            / SAMPLE_COUNT;
             System.out.printf(
                     "measured: %.1f ms of CPU per sample, or %.2f%% of a core%n",
                     cpuMillisPerSample,

@@ -74,7 +74,14 @@ class RealLocalImageStoreTest {
         var image = registeredImages.getFirst();
         assertThat(imageStore.reconcile(registeredImages, Set::of)).isEmpty();
         assertThat(imageStore.problems()).containsEntry(image.reference(), "");
-        qemuImg("compare", "-f", format, "-F", "qcow2", file.toString(), storedFile(image).toString());
+        qemuImg(
+                "compare",
+                "-f",
+                format,
+                "-F",
+                "qcow2",
+                file.toString(),
+                storedFile(image).toString());
         assertThat(storedFileNames()).containsExactly(image.reference());
     }
 
@@ -252,11 +259,15 @@ class RealLocalImageStoreTest {
 
     /**
      * Starts an import and returns its progress messages.
+     *
      * @param registrar adds the image to the cluster, or returns the reason for refusing it
      */
     private DataChannel startImport(Path file, Registrar registrar) {
         return new ProgressChannel(
-                imageStore.startImport("debian", file.toString(), registrar).toCompletableFuture().join());
+                imageStore
+                        .startImport("debian", file.toString(), registrar)
+                        .toCompletableFuture()
+                        .join());
     }
 
     /**

@@ -107,7 +107,9 @@ class RealMigrationTest {
 
     private CompletionStage<?> kill(QemuLab server, int epoch) {
         var replicaId = lab.replicaId(epoch);
-        return server.hypervisor().replicas().stop(replicaId.vm(), replicaId.epoch(), StopMode.KILL);
+        return server.hypervisor()
+                .replicas()
+                .stop(replicaId.vm(), replicaId.epoch(), StopMode.KILL);
     }
 
     private static void printTimings(List<Timing> timings) {

@@ -106,7 +106,8 @@ class RealMirrorTest {
 
     private void continueWithoutMirror(int mirrorEpoch, long lostAtNanos) {
         printElapsed("time from mirror loss to detection", lostAtNanos);
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(mirrorEpoch)));
+        awaitResult(
+                lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(mirrorEpoch)));
         printElapsed("time from mirror loss until the guest resumed", lostAtNanos);
     }
 
@@ -266,7 +267,10 @@ class RealMirrorTest {
         var spec = lab.spec();
         lab.useSpec(spec.withBoot(Optional.empty()));
         awaitResult(
-                lab.a.hypervisor().replicas().start(lab.replicaId(1), lab.spec(), DiskHistory.NONE));
+                lab.a
+                        .hypervisor()
+                        .replicas()
+                        .start(lab.replicaId(1), lab.spec(), DiskHistory.NONE));
         Files.write(rootDiskFile(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
         var qmp = lab.qmp(lab.a, 1);
         // Wait until the firmware has read the boot sector, because an earlier reset would make the

@@ -163,7 +163,8 @@ class RealPairConnectionsTest {
         awaitResult(
                 primary.hypervisor()
                         .pairs()
-                        .forceCheckpoint(lab.replicaId(primaryEpoch), lab.replicaId(primaryEpoch + 1)));
+                        .forceCheckpoint(
+                                lab.replicaId(primaryEpoch), lab.replicaId(primaryEpoch + 1)));
     }
 
     private static VmSpec withoutForcedSynCookies(VmSpec spec) {
@@ -260,7 +261,9 @@ class RealPairConnectionsTest {
         lab.qemuProcess(primary, primaryEpoch).destroyForcibly();
         RealPairTest.awaitEvent(survivor, ReplicaEvent.PeerLost.class);
         awaitResult(
-                survivor.hypervisor().pairs().goSolo(lab.replicaId(primaryEpoch + 1), lab.replicaId(primaryEpoch)));
+                survivor.hypervisor()
+                        .pairs()
+                        .goSolo(lab.replicaId(primaryEpoch + 1), lab.replicaId(primaryEpoch)));
         primary = survivor;
         primaryEpoch++;
     }

@@ -124,7 +124,8 @@ class RealPairOutputTest {
     }
 
     private static void setLevelAndAwaitFilterRule(
-            QemuLab server, ReplicaId replicaId, ProtectionLevel level) throws InterruptedException {
+            QemuLab server, ReplicaId replicaId, ProtectionLevel level)
+            throws InterruptedException {
         server.hypervisor().pairs().setProtectionLevel(replicaId, level);
         for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                 !filterRules(server).contains("ether type != ");

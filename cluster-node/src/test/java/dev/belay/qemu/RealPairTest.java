@@ -139,7 +139,8 @@ class RealPairTest {
             // use huge pages.
             Awaitility.await()
                     .atMost(TIMEOUT)
-                    .until(() -> hugePagesMib(lab.qemuProcess(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
+                    .until(() ->
+                            hugePagesMib(lab.qemuProcess(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
 
             startNanos = System.nanoTime();
             lab.qemuProcess(lab.a, 1).destroyForcibly();
@@ -225,7 +226,8 @@ class RealPairTest {
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedLines = lab.storedLineCount();
             // The count is inexact because the client keeps writing.
-            assertThat(storedLines).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+            assertThat(storedLines)
+                    .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -491,7 +493,9 @@ class RealPairTest {
         lab.qmp(lab.b, 2).yank(connection -> connection.path("type").asText().equals("migration"));
         awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
         awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-        Awaitility.await().atMost(TIMEOUT).until(() -> lab.qmp(lab.b, 2).runState().equals("paused"));
+        Awaitility.await()
+                .atMost(TIMEOUT)
+                .until(() -> lab.qmp(lab.b, 2).runState().equals("paused"));
     }
 
     @Test

@@ -168,7 +168,8 @@ class RealPowerCutTest {
 
     @ParameterizedTest
     @EnumSource(names = {"MIRROR", "LOCKSTEP"})
-    void resyncComparesWholeDisksAfterPeerStorageIsRolledBack(PairPurpose purpose) throws Exception {
+    void resyncComparesWholeDisksAfterPeerStorageIsRolledBack(PairPurpose purpose)
+            throws Exception {
         startPair(purpose, false);
         var snapshot = new HashMap<Path, byte[]>();
         for (var name : List.of("flushes", "data.raw")) {

@@ -348,7 +348,9 @@ class RealQemuTest {
         startGuest("web", EMPTY_DISK);
         var bootId = lab.bootId(1);
         var daemonProcDir =
-                Path.of("/proc", "" + processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false).pid());
+                Path.of(
+                        "/proc",
+                        "" + processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false).pid());
         lab.stopRenewingLease();
         await().atMost(TIMEOUT)
                 .until(() -> Files.readString(daemonProcDir.resolve("stat")).contains(") T "));
@@ -572,7 +574,8 @@ class RealQemuTest {
                                 .replicas()
                                 .extendDeadline(
                                         QemuLab.INCARNATION,
-                                        BootClock.nanos() + QemuLab.DEFAULT_LEASE_DURATION.toNanos());
+                                        BootClock.nanos()
+                                                + QemuLab.DEFAULT_LEASE_DURATION.toNanos());
                     }
                     printElapsed("100 × extendDeadline()", startNanos);
                     return System.nanoTime() - startNanos < 500_000_000;

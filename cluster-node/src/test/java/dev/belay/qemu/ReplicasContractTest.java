@@ -50,6 +50,7 @@ class ReplicasContractTest {
 
     /**
      * Runs the contract in a new JVM.
+     *
      * @param hypervisor "own" for Belay's bundled QEMU, or the libvirt driver "qemu" or "xen"
      * @param hostCommand a command that sets up the host and then runs the JVM
      */

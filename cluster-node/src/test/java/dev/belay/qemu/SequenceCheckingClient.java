@@ -44,7 +44,8 @@ final class SequenceCheckingClient implements AutoCloseable {
             while (!closing) {
                 var request = "line-" + replyCount;
                 var sentNanos = System.nanoTime();
-                socket.getOutputStream().write((request + "\n").getBytes(StandardCharsets.US_ASCII));
+                socket.getOutputStream()
+                        .write((request + "\n").getBytes(StandardCharsets.US_ASCII));
                 var reply = reader.readLine();
                 maxLatencyMillis =
                         Math.max(maxLatencyMillis, (System.nanoTime() - sentNanos) / 1_000_000);

@@ -119,6 +119,7 @@ final class VlanNetwork implements AutoCloseable {
     public void close() {
         localUplinks.close();
         remoteUplinks.close();
-        runIpBatch("link del switch\nlink del up0\nlink del cluster0\nlink del port1\nnetns del there\n");
+        runIpBatch(
+                "link del switch\nlink del up0\nlink del cluster0\nlink del port1\nnetns del there\n");
     }
 }

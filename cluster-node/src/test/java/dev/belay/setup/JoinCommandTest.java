@@ -275,7 +275,9 @@ class JoinCommandTest {
     @Test
     void joinPortReturns404ForOtherRequests() throws Exception {
         try (var client =
-                HttpClient.newBuilder().sslContext(ClientTls.pinnedToIfPresent(Optional.empty())).build()) {
+                HttpClient.newBuilder()
+                        .sslContext(ClientTls.pinnedToIfPresent(Optional.empty()))
+                        .build()) {
             for (var path : new String[] {"/", "/api/v1/servers", "/join"}) {
                 var response =
                         client.send(

@@ -32,7 +32,8 @@ class TunnelSetupTest {
 
     @Test
     void suggestsMissingContainerOption() {
-        var withoutCapability = probeWithFailingProgram("ip", "RTNETLINK answers: Operation not permitted");
+        var withoutCapability =
+                probeWithFailingProgram("ip", "RTNETLINK answers: Operation not permitted");
         var withoutTun =
                 WireGuard.detect(
                         (_, command) ->

@@ -104,7 +104,8 @@ class CloudInitReaderTest {
         assertThat(warningsOrErrors("gateway", "192.0.2.1")).contains("cloudInit.address");
         assertThat(warningsOrErrors("networkConfig", "ethernets: {}")).contains("version: 2");
         for (int length = 0; length < SSH_KEY.length(); length++) {
-            assertThat(warningsOrErrors("sshKeys", SSH_KEY.substring(0, length))).contains("sshKeys");
+            assertThat(warningsOrErrors("sshKeys", SSH_KEY.substring(0, length)))
+                    .contains("sshKeys");
         }
     }
 

@@ -48,7 +48,11 @@ class IoOptionsTest {
                                         ", 'vhost': true, 'model': 'e1000'")
                                 .toString())
                 .contains("not allowed for an ephemeral disk", "requires model: virtio");
-        Map.of("fastPath", mirroredDiskSpec(", 'fastPath': true", ""), "vhost", mirroredDiskSpec("", ", 'vhost': true"))
+        Map.of(
+                        "fastPath",
+                        mirroredDiskSpec(", 'fastPath': true", ""),
+                        "vhost",
+                        mirroredDiskSpec("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
                     assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT)))
                             .isEmpty();

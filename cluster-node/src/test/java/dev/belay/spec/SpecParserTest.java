@@ -294,7 +294,10 @@ class SpecParserTest {
         assertThat(spec.disks()).hasSize(2).endsWith(DiskSpec.UEFI_VARIABLES);
         var serialized = SpecFields.toJson(spec);
         assertThat(parseValid(serialized.toString())).isEqualTo(spec);
-        assertThat(parseErrors(template.formatted("{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
+        assertThat(
+                        parseErrors(
+                                template.formatted(
+                                        "{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
                 .extracting(FieldError::field)
                 .containsExactly("disks[0].name");
         assertThat(
@@ -307,7 +310,8 @@ class SpecParserTest {
 
     @Test
     void rejectsVmWithoutBootSource() {
-        assertThat(parseErrors("{name: web, memoryMiB: 128}").getFirst().field()).isEqualTo("disks");
+        assertThat(parseErrors("{name: web, memoryMiB: 128}").getFirst().field())
+                .isEqualTo("disks");
         assertThat(parseErrors("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
                 .isEqualTo("disks");
     }

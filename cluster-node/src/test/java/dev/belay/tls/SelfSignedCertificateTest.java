@@ -71,7 +71,9 @@ class SelfSignedCertificateTest {
     void parsesFingerprintIgnoringCaseAndWhitespace() throws IOException {
         var fingerprint = loadOrCreateAfter(Duration.ZERO);
 
-        assertThat(Fingerprint.parse(" " + fingerprint.toString().toUpperCase(java.util.Locale.ROOT)))
+        assertThat(
+                        Fingerprint.parse(
+                                " " + fingerprint.toString().toUpperCase(java.util.Locale.ROOT)))
                 .isEqualTo(fingerprint);
         assertThat(fingerprint.toString()).matches("([a-z0-9]{4}-)+[a-z0-9]{1,4}");
     }

@@ -148,11 +148,13 @@ class LocalTunnelTest {
             tunnel.reconcile();
 
             routeDevice = "eth0";
-            tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+            tunnel.advanceConfiguration(
+                    ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
             assertThat(tunnel.nodeKey(ALPHA, 1, true)).map(NodeKey::sendsEncrypted).contains(false);
 
             routeDevice = "belay0";
-            tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+            tunnel.advanceConfiguration(
+                    ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
             assertThat(tunnel.nodeKey(ALPHA, 1, true)).map(NodeKey::sendsEncrypted).contains(true);
         }
     }
@@ -166,7 +168,8 @@ class LocalTunnelTest {
         writePlan(true);
         var tunnel = newTunnel();
         tunnel.start();
-        tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of(ALPHA)), PEERS, true);
+        tunnel.advanceConfiguration(
+                ALPHA, encryptionState(Optional.empty(), List.of(ALPHA)), PEERS, true);
         var initialKey = tunnel.nodeKey(ALPHA, 1, true);
         assertThat(initialKey.flatMap(NodeKey::nextKey)).isPresent();
 
@@ -237,7 +240,8 @@ class LocalTunnelTest {
 
         tunnel.tearDown();
         tunnel.reconcile();
-        tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+        tunnel.advanceConfiguration(
+                ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
 
         assertThat(arePortsClosed).isFalse();
         assertThat(wireGuardSetupCount()).isEqualTo(1);

@@ -134,7 +134,9 @@ public final class Demo implements Callable<Integer> {
                 });
         for (var node : lab.get().nodes()) {
             print("Last log lines from " + node + ":");
-            lab.get().lastLogLines(node, LOG_TAIL_LINES).forEach(line -> print("    " + truncate(line)));
+            lab.get()
+                    .lastLogLines(node, LOG_TAIL_LINES)
+                    .forEach(line -> print("    " + truncate(line)));
         }
     }
 

@@ -58,7 +58,8 @@ final class FaultCommands {
         @Override
         public Integer call() {
             var faultTime = options.openLab().shutDown(node.name);
-            return options.printTimedAction(node.name, "shutdown", node.name + " shut down", faultTime);
+            return options.printTimedAction(
+                    node.name, "shutdown", node.name + " shut down", faultTime);
         }
     }
 
@@ -78,7 +79,10 @@ final class FaultCommands {
         @Override
         public Integer call() {
             var lab = options.openLab();
-            var faultTime = noRestart ? lab.crashWithoutRestart(node.name) : lab.crashNodeProcess(node.name);
+            var faultTime =
+                    noRestart
+                            ? lab.crashWithoutRestart(node.name)
+                            : lab.crashNodeProcess(node.name);
             return options.printTimedAction(
                     node.name, "crash", "JVM on " + node.name + " killed", faultTime);
         }

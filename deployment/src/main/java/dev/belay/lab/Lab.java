@@ -299,6 +299,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Simulates a power cut. The node's links drop before its processes get SIGKILL, so peers
      * receive no FIN or RST. The node's data directory is kept.
+     *
      * @return the time just before the links dropped
      */
     public Instant cutPower(String node) {
@@ -308,6 +309,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Sends SIGKILL to a node's processes, except any tunnel daemon. The node's links stay up, so
      * peers receive FIN and RST. A later start does not count as a reboot.
+     *
      * @return the time just before the signals
      */
     public Instant killProcesses(String node) {
@@ -326,6 +328,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Sends SIGKILL to the node's JVM only. The guests keep running, and the JVM is restarted at
      * once.
+     *
      * @return the time just before the signal
      */
     public Instant crashNodeProcess(String node) {
@@ -358,7 +361,9 @@ public final class Lab implements AutoCloseable {
         faults().cutNetwork(node, direction);
     }
 
-    /** Like {@link #cutNetwork(String, Direction)}, but drops only the traffic between two nodes. */
+    /**
+     * Like {@link #cutNetwork(String, Direction)}, but drops only the traffic between two nodes.
+     */
     public void cutNetwork(String node, String otherNode, Direction direction) {
         faults().cutNetwork(node, otherNode, direction);
     }
@@ -376,14 +381,16 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Undoes every {@link #cutNetwork}, {@link #addPacketLoss} and {@link #limitBandwidth} of that node.
+     * Undoes every {@link #cutNetwork}, {@link #addPacketLoss} and {@link #limitBandwidth} of that
+     * node.
      */
     public void healNetwork(String node) {
         faults().healNetwork(node);
     }
 
     /**
-     * Returns whether each server keeps its VMs on a dedicated disk, which {@link #injectFault} can break.
+     * Returns whether each server keeps its VMs on a dedicated disk, which {@link #injectFault} can
+     * break.
      */
     public boolean hasDedicatedDisks() {
         return servers().stream().allMatch(handle.disks()::hasDisk);
@@ -402,6 +409,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Undoes every {@link #injectFault} of the given components. A failed disk keeps its flushed
      * data.
+     *
      * @return the faults that were repaired
      */
     public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
@@ -430,6 +438,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Starts a stopped node without waiting until it is ready. If the node was powered off, this
      * simulates a reboot of its machine. If the node crashed, only the node process restarts.
+     *
      * @return false if the node was already running
      */
     public boolean start(String node) {
@@ -474,7 +483,8 @@ public final class Lab implements AutoCloseable {
      * @param specForAddress builds the API request body from the guest's address
      */
     public Guest createVm(String name, Function<String, ObjectNode> specForAddress) {
-        return new LabGuests(handle).createFromSpec(LabPlan.requireValidVmName(name), specForAddress);
+        return new LabGuests(handle)
+                .createFromSpec(LabPlan.requireValidVmName(name), specForAddress);
     }
 
     /** Returns an address for a VM that is not created through the lab. */

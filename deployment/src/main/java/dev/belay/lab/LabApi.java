@@ -137,6 +137,7 @@ final class LabApi {
      *
      * <p>If there is no such response and a node exceeded the short timeout, returns empty, so that
      * the caller retries with the long timeout. Otherwise, falls back to a stale response.
+     *
      * @param failures collects the error of each failed attempt
      */
     private static Optional<Exchange> tryEachNode(

@@ -31,6 +31,7 @@ record LabDisks(Path labDirectory) {
 
     /**
      * Returns the path of the optional image that provides the drive's initial contents.
+     *
      * @param server the server's directory
      */
     static Path savedImageIn(Path server) {
@@ -62,6 +63,7 @@ record LabDisks(Path labDirectory) {
      * Attaches a disk to a server. The disk is blank unless the server has a saved image. If a
      * blank disk cannot be attached, the reason is stored in a marker file, and all later calls
      * return the same reason.
+     *
      * @return the reason for the failure, or empty on success
      * @throws LabException if an existing disk cannot be attached
      */

@@ -58,6 +58,7 @@ record LabGuests(LabHandle lab) {
      * Returns whether a process is QEMU itself rather than a launcher, which has QEMU's command
      * among its arguments. The launchers are Belay's watchdog ({@code leash}), {@code env} and
      * wrapper scripts.
+     *
      * @param commandLine may be empty, which happens briefly during {@code exec}
      */
     static boolean isQemu(String commandLine) {
@@ -92,7 +93,9 @@ record LabGuests(LabHandle lab) {
     private Guest createAndAwaitBoot(TestVm vm) {
         vm.createSharedDiskIfNeeded(lab.sharedDirectory());
         var guest =
-                createFromSpec(vm.name(), address -> vm.toSpecJson(lab.state(), address, lab.sharedDirectory()));
+                createFromSpec(
+                        vm.name(),
+                        address -> vm.toSpecJson(lab.state(), address, lab.sharedDirectory()));
         if (!vm.bootTimeout().isZero()) {
             awaitGuest(guest.address(), vm.bootTimeout());
         }
@@ -112,7 +115,8 @@ record LabGuests(LabHandle lab) {
                                                         vm,
                                                         LabPlan.firstFreeGuestAddress(
                                                                 current.number(),
-                                                                current.guestAddresses().values())));
+                                                                current.guestAddresses()
+                                                                        .values())));
         return String.valueOf(state.guestAddresses().get(vm));
     }
 

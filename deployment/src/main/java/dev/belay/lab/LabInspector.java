@@ -53,7 +53,8 @@ record LabInspector(LabHandle lab) {
         var jvmPid = lab.files(node.name()).jvmPid().orElse(-1);
         var supervisorPid = lab.files(node.name()).supervisorPid().orElse(-1);
         var jvm = processes.stream().filter(process -> process.pid() == jvmPid).findFirst();
-        var isSupervisorRunning = processes.stream().anyMatch(process -> process.pid() == supervisorPid);
+        var isSupervisorRunning =
+                processes.stream().anyMatch(process -> process.pid() == supervisorPid);
         var state = State.NOT_READY;
         var detail = "";
         var poweredOn = lab.isPoweredOn(node.name());
@@ -123,7 +124,8 @@ record LabInspector(LabHandle lab) {
             var crashLooping =
                     unreadyNodes.stream()
                             .filter(node ->
-                                    jvmStartsSince(node, initialStartCounts) >= CRASH_LOOP_THRESHOLD)
+                                    jvmStartsSince(node, initialStartCounts)
+                                            >= CRASH_LOOP_THRESHOLD)
                             .toList();
             if (!crashLooping.isEmpty()) {
                 throw notReadyException("keeps exiting during startup", crashLooping);

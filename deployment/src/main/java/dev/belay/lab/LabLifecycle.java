@@ -268,7 +268,11 @@ final class LabLifecycle {
         for (var node : lab.nodes()) {
             var directory = store.nodeDirectory(name, node).toString();
             Shell.run("mkdir", "-p", directory);
-            Shell.run("cp", "-a", savedLabDirectory.resolve(node).resolve("data").toString(), directory);
+            Shell.run(
+                    "cp",
+                    "-a",
+                    savedLabDirectory.resolve(node).resolve("data").toString(),
+                    directory);
             var disk = LabDisks.savedImageIn(savedLabDirectory.resolve(node));
             if (Files.exists(disk)) {
                 Shell.run("cp", "-a", "--sparse=always", disk.toString(), directory);

@@ -167,7 +167,8 @@ record LabMembership(LabHandle lab) {
                 break;
             } catch (LabException e) {
                 if (deadline.hasPassed()) {
-                    LabApi.post(lab.apiUris(), path + "/activate", LabStore.JSON.createObjectNode());
+                    LabApi.post(
+                            lab.apiUris(), path + "/activate", LabStore.JSON.createObjectNode());
                     throw e;
                 }
                 Shell.sleep(POLL_MILLIS);

@@ -30,7 +30,6 @@ import java.util.stream.Stream;
  *
  * <p>Faults on the cluster network are entries in nftables sets of switch ports. The links stay up,
  * so nodes get no notification. A blackholed uplink has its own nftables table on the host.
- *
  */
 final class LabNetwork {
     private static final String ALIAS_PREFIX = "belay-lab ";
@@ -193,7 +192,13 @@ final class LabNetwork {
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
         Shell.tryRun(
-                "", "ip", "-n", switchNamespace, "link", "del", LabPlan.switchPortName(node.name()));
+                "",
+                "ip",
+                "-n",
+                switchNamespace,
+                "link",
+                "del",
+                LabPlan.switchPortName(node.name()));
         Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
@@ -271,7 +276,8 @@ final class LabNetwork {
     }
 
     /** Drops traffic between two nodes only. Earlier faults stay in effect. */
-    void cutBetween(LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
+    void cutBetween(
+            LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
         runNft(
                 (dropOutgoing ? pairCommand("add", node, peer) : "")
                         + (dropIncoming ? pairCommand("add", peer, node) : ""));
@@ -357,7 +363,10 @@ final class LabNetwork {
 
     private static String pairCommand(String verb, LabState.Node from, LabState.Node to) {
         return "%s element bridge belay between { \"%s\" . \"%s\" }\n"
-                .formatted(verb, LabPlan.switchPortName(from.name()), LabPlan.switchPortName(to.name()));
+                .formatted(
+                        verb,
+                        LabPlan.switchPortName(from.name()),
+                        LabPlan.switchPortName(to.name()));
     }
 
     private void runNft(String commands) {

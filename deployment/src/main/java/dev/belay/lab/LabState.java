@@ -1,9 +1,9 @@
 package dev.belay.lab;
 
-import dev.belay.model.WireName;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.belay.lab.LabPlan.Role;
+import dev.belay.model.WireName;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.net.URI;
 import java.time.Instant;
@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  * The persistent state of a {@link Lab}, a test cluster on one machine. The state is stored in
  * {@code lab.json}. It excludes processes and network faults, which are read from the kernel. It
  * also excludes each node's power state, which has its own file.
+ *
  * @param number selects the lab's subnets
  * @param boundToOwner whether the lab may be removed once its owner has exited
  * @param ownerPid the process that started the lab
@@ -57,6 +58,7 @@ record LabState(
 
     /**
      * A node of the lab.
+     *
      * @param bootId the ID of its current or last boot
      */
     @JsonIgnoreProperties(ignoreUnknown = true)
@@ -72,7 +74,14 @@ record LabState(
 
         Node withNewBoot(String newBootId) {
             return new Node(
-                    name, role, voter, index, clusterAddress, clientAddress, bootCount + 1, newBootId);
+                    name,
+                    role,
+                    voter,
+                    index,
+                    clusterAddress,
+                    clientAddress,
+                    bootCount + 1,
+                    newBootId);
         }
 
         /**
@@ -125,7 +134,9 @@ record LabState(
 
     LabState withoutNode(String nodeName) {
         return copy(
-                phase, nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(), guestAddresses);
+                phase,
+                nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(),
+                guestAddresses);
     }
 
     LabState withGuest(String vm, String address) {

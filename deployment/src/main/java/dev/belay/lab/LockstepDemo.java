@@ -73,7 +73,8 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
                 "the VM to continue on the surviving server",
                 () ->
                         isVmRunningWithout(server)
-                                && client.stats().replyCount() > repliesBeforeCut + REPLIES_AFTER_CUT);
+                                && client.stats().replyCount()
+                                        > repliesBeforeCut + REPLIES_AFTER_CUT);
         output.accept(
                 "%s %s. Slowest reply: %d ms."
                         .formatted(

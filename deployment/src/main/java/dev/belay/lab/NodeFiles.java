@@ -201,7 +201,8 @@ record NodeFiles(Path directory) {
     }
 
     Path fenceAgentPath(FenceBehavior behavior) {
-        return directory.resolve(behavior == FenceBehavior.MISSING ? "no-such-agent" : FENCE_AGENT_SCRIPT);
+        return directory.resolve(
+                behavior == FenceBehavior.MISSING ? "no-such-agent" : FENCE_AGENT_SCRIPT);
     }
 
     Path directoryOfOtherNode(String node) {

@@ -76,9 +76,12 @@ record NodeProcesses(String namespace) {
         return processes;
     }
 
-    private static void addIfInNamespace(Path procDirectory, String namespaceLink, List<ProcessInfo> processes) {
+    private static void addIfInNamespace(
+            Path procDirectory, String namespaceLink, List<ProcessInfo> processes) {
         try {
-            if (!Files.readSymbolicLink(procDirectory.resolve("ns/net")).toString().equals(namespaceLink)) {
+            if (!Files.readSymbolicLink(procDirectory.resolve("ns/net"))
+                    .toString()
+                    .equals(namespaceLink)) {
                 return;
             }
             var stat = Files.readString(procDirectory.resolve("stat"), ISO_8859_1);

@@ -10,6 +10,7 @@ import java.util.Locale;
 /**
  * A VM that runs the small test guest, which responds on port 9 once booted and echoes lines on
  * port 7.
+ *
  * @param level the protection level: {@code RESTART}, {@code COMPONENT} or {@code SYSTEM}
  * @param bootsGuest if false, QEMU starts without a guest and uses almost no resources
  * @param bootTimeout how long to wait for the guest to respond; zero skips the wait

@@ -407,7 +407,8 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                         "1",
                         "bash",
                         "-c",
-                        "exec 3<>/dev/tcp/%s/%d".formatted(lab.apiUri(to).getHost(), LabPlan.API_PORT))
+                        "exec 3<>/dev/tcp/%s/%d"
+                                .formatted(lab.apiUri(to).getHost(), LabPlan.API_PORT))
                 .isOk();
     }
 

@@ -67,7 +67,8 @@ class LabApiTest {
     }
 
     private List<URI> apiUris() {
-        return List.of(apiUri(failingNode.getLocalPort()), apiUri(healthyNode.getAddress().getPort()));
+        return List.of(
+                apiUri(failingNode.getLocalPort()), apiUri(healthyNode.getAddress().getPort()));
     }
 
     private static URI apiUri(int port) {

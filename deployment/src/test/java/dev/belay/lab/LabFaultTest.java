@@ -321,7 +321,6 @@ class LabFaultTest extends FakeNodeLabFixture {
         }
     }
 
-
     private static JsonNode alphaClocks(Lab lab) {
         return LabApi.get(List.of(lab.apiUri("alpha")), "/clock").orElseThrow();
     }

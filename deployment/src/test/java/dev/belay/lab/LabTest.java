@@ -34,7 +34,8 @@ class LabTest extends FakeNodeLabFixture {
 
         lab.down();
 
-        assertThat(pids).noneMatch(pid -> ProcessHandle.of(pid).isPresent() && !isZombieOrGone(pid));
+        assertThat(pids)
+                .noneMatch(pid -> ProcessHandle.of(pid).isPresent() && !isZombieOrGone(pid));
         assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
         assertThat(home).isEmptyDirectory();
         awaitCondition(() -> loopDeviceFilesUnder(home).isEmpty());
@@ -125,7 +126,6 @@ class LabTest extends FakeNodeLabFixture {
 
         assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
     }
-
 
     /**
      * Starts a JVM that creates a lab and becomes its owner. The lab is abandoned if that JVM is

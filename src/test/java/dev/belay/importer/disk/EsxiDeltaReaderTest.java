@@ -68,7 +68,8 @@ class EsxiDeltaReaderTest {
         try (var file = writeAndOpenDeltaFile(format, directory)) {
             file.truncate(file.size() - 1);
 
-            assertThatThrownBy(() -> copyChanges(file, (_, _, _) -> {})).hasMessageContaining("truncated");
+            assertThatThrownBy(() -> copyChanges(file, (_, _, _) -> {}))
+                    .hasMessageContaining("truncated");
         }
     }
 
@@ -84,7 +85,9 @@ class EsxiDeltaReaderTest {
                 file.read(originalByte, position);
                 file.write(ByteBuffer.wrap(new byte[] {(byte) random.nextInt()}), position);
                 try {
-                    copyChanges(file, (_, data, length) -> assertThat(length).isBetween(1, data.length));
+                    copyChanges(
+                            file,
+                            (_, data, length) -> assertThat(length).isBetween(1, data.length));
                 } catch (ImportException _) {
                     rejectedCount++;
                 }

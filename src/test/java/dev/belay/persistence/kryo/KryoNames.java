@@ -53,7 +53,8 @@ public final class KryoNames implements KryoTypes.Registry {
 
     public List<String> lines() {
         var lines = new ArrayList<String>();
-        typesByManifest.forEach((manifest, type) -> lines.add("manifest " + manifest + " " + label(type)));
+        typesByManifest.forEach(
+                (manifest, type) -> lines.add("manifest " + manifest + " " + label(type)));
         labels.forEach((type, label) ->
                 lines.add("kryo " + label + sinceSuffix(type) + " " + describeLayout(type)));
         return lines;

@@ -26,7 +26,10 @@ public final class ScaleMeasurement {
      * @param settings configuration overrides for all nodes
      */
     public record Plan(
-            int vmCount, Duration idleTime, Map<String, Object> settings, Consumer<String> progress) {}
+            int vmCount,
+            Duration idleTime,
+            Map<String, Object> settings,
+            Consumer<String> progress) {}
 
     /**
      * The results for one VM count. CPU usage is a percentage of one core, measured while the

@@ -202,7 +202,9 @@ public final class SimulatedCluster implements AutoCloseable {
     private Path writeConfig(String nodeName) {
         var home = directory.resolve(nodeName);
         var nodeList =
-                Stream.concat(addresses.entrySet().stream(), absentServerAddresses.entrySet().stream())
+                Stream.concat(
+                                addresses.entrySet().stream(),
+                                absentServerAddresses.entrySet().stream())
                         .map(node ->
                                 "{ name = %s, address = %s, role = %s, voter = %s }"
                                         .formatted(

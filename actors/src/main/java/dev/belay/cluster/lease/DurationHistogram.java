@@ -24,6 +24,7 @@ public final class DurationHistogram {
 
     /**
      * The state of the histogram at one point in time.
+     *
      * @param bounds the upper bound of each bucket except the last, which is unbounded
      */
     public record Snapshot(List<Duration> bounds, List<Long> counts, Duration sum) {

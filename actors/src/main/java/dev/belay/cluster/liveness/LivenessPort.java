@@ -126,6 +126,7 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * The reply to a {@code time} request.
+     *
      * @param clockMillis the wall clock in milliseconds since 1970
      * @param disarmRemaining how much longer automatic failover stays disabled
      */
@@ -195,6 +196,7 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * Binds the port and starts serving requests.
+     *
      * @throws IOException if the address is not local or the port is in use
      */
     public static LivenessPort open(

@@ -35,8 +35,9 @@ final class LivenessProbe {
     interface Listener {
         /**
          * Handles a probe result.
+         *
          * @param watchdogResult {@code SILENT} if the watchdogs' port did not respond or was not
-         * probed
+         *     probed
          * @param status the status that the node process reported, if it responded
          */
         void onResult(
@@ -71,8 +72,9 @@ final class LivenessProbe {
 
     /**
      * Starts probing the server.
+     *
      * @param removedMemberUid supplies the server's Pekko member UID if the server has been removed
-     * from the cluster
+     *     from the cluster
      * @return a callback that stops the probe
      */
     static Runnable start(

@@ -20,6 +20,7 @@ final class MissingLeaseDetector {
 
     /**
      * Records a server's lease status.
+     *
      * @param leaseMissing whether the server is responding and eligible for a lease, but has none
      * @param now this node's monotonic time
      */

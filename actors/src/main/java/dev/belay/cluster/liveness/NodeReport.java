@@ -14,15 +14,17 @@ import java.util.stream.Stream;
 /**
  * Node-local status that other nodes fetch through the {@link LivenessPort}. Failover does not
  * depend on this report.
+ *
  * @param consoleUrl the external URL of the node's web console; may be empty
  * @param hasUndeliveredAlerts whether this node has queued alerts. If this node fails, another node
- * has to send them.
+ *     has to send them.
  * @param concerns the problems that this node has detected locally
  */
 public record NodeReport(String consoleUrl, boolean hasUndeliveredAlerts, List<Concern> concerns) {
 
     /** The request line. The reply starts with the same two tokens. */
     static final String REQUEST = LivenessPort.PROTOCOL + " report";
+
     static final int MAX_LENGTH = 64 * 1024;
 
     private static final int FIELDS_PER_CONCERN = 5;

@@ -42,7 +42,8 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
         return LivenessPort.TimeReply.parse(reply)
                 .map(time -> {
                     disarmCountdown.start(
-                            time.disarmRemaining().periodNumber(), time.disarmRemaining().duration());
+                            time.disarmRemaining().periodNumber(),
+                            time.disarmRemaining().duration());
                     var skew = Duration.ofMillis(time.clockMillis() - midpointMillis);
                     warnOfNewSkew(peer, skew);
                     return skew;

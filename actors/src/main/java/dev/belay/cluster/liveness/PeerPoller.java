@@ -27,7 +27,8 @@ public abstract class PeerPoller<T> {
     private final EvictionPolicy evictionPolicy;
     private final Map<ServerName, T> cache = new ConcurrentHashMap<>();
 
-    PeerPoller(NodeDirectory nodeDirectory, int port, String request, EvictionPolicy evictionPolicy) {
+    PeerPoller(
+            NodeDirectory nodeDirectory, int port, String request, EvictionPolicy evictionPolicy) {
         this.nodeDirectory = nodeDirectory;
         this.port = port;
         this.request = request;

@@ -42,7 +42,8 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
 
     @Override
     public boolean isRunningOnAnyPeer(String build) {
-        return currentInventories().anyMatch(inventory -> inventory.runningBuilds().contains(build));
+        return currentInventories()
+                .anyMatch(inventory -> inventory.runningBuilds().contains(build));
     }
 
     /** Returns the inventories of the servers that are still in the cluster. */

@@ -74,17 +74,19 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /**
      * The server has responded to this node again, or for the first time.
+     *
      * @param incarnation the incarnation that the server reported. It is empty if only Pekko
-     * heartbeats arrived, because they carry no incarnation. The receiver then assumes that the
-     * incarnation is unchanged.
+     *     heartbeats arrived, because they carry no incarnation. The receiver then assumes that the
+     *     incarnation is unchanged.
      */
     public record ServerResponded(ServerName server, Optional<Incarnation> incarnation)
             implements Notification {}
 
     /**
      * The server is unresponsive, or has been without a lease for too long.
+     *
      * @param vanishedCount the number of servers that stopped responding at about the same time.
-     * The count includes {@code server} itself, and servers that have only just recovered.
+     *     The count includes {@code server} itself, and servers that have only just recovered.
      * @param totalCount {@code vanishedCount} plus the number of responding servers
      * @param processDead whether connections to the server's node process are refused
      * @param silentFor the time since anything was last received from the server
@@ -293,7 +295,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         }
         model.updateReachability(directlyReachable, responding);
         model.updateBrokenLinks(
-                brokenLinkDetector.update(observersByUnreachableNode(), responding, now().monotonic()));
+                brokenLinkDetector.update(
+                        observersByUnreachableNode(), responding, now().monotonic()));
         directlyReachable.forEach(server -> notifyResponded(server, Optional.empty()));
         for (var server : nodeDirectory.servers()) {
             var name = server.name();
@@ -473,6 +476,9 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     private Optional<ServerName> nameOf(UniqueAddress node) {
-        return node.address().getHost().flatMap(nodeDirectory::nodeAt).map(NodeDirectory.Node::name);
+        return node.address()
+                .getHost()
+                .flatMap(nodeDirectory::nodeAt)
+                .map(NodeDirectory.Node::name);
     }
 }

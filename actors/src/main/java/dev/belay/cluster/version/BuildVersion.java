@@ -5,10 +5,11 @@ import java.util.stream.IntStream;
 
 /**
  * The build of Belay that a node runs. Cluster members exchange it in Pekko's {@code app-version}.
+ *
  * @param release the release name as printed by {@code belay --version}; empty for the first two
- * releases, which do not report it
+ *     releases, which do not report it
  * @param maxClusterVersion the highest {@link ClusterVersion} (version of the message and event
- * formats) that the build supports
+ *     formats) that the build supports
  */
 public record BuildVersion(String release, int maxClusterVersion) {
     private static final BuildVersion UNKNOWN = new BuildVersion("", ClusterVersion.FIRST);

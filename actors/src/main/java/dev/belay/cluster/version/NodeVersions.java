@@ -18,7 +18,8 @@ import org.apache.pekko.cluster.typed.Cluster;
  * Reports which build each node runs, and whether the current {@link ClusterVersion} allows a
  * feature.
  */
-public record NodeVersions(ActorSystem<?> system, NodeDirectory nodeDirectory, IntSupplier clusterVersionSupplier) {
+public record NodeVersions(
+        ActorSystem<?> system, NodeDirectory nodeDirectory, IntSupplier clusterVersionSupplier) {
     public int clusterVersion() {
         return clusterVersionSupplier.getAsInt();
     }

@@ -11,8 +11,9 @@ import java.util.Optional;
  * Determines when to upgrade the cluster version, which selects the data formats that all nodes
  * use. The upgrade is due only after all nodes have supported the next version for some time. The
  * delay leaves time to return to the old release, which is impossible after the upgrade.
+ *
  * @param supportedSince the monotonic time since which all nodes have supported the next version;
- * empty while any node is unreachable or does not support it
+ *     empty while any node is unreachable or does not support it
  */
 public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     public static final VersionUpgradeTimer NOT_STARTED = new VersionUpgradeTimer(Optional.empty());

@@ -28,8 +28,9 @@ public sealed interface AccessInput {
 
     /**
      * Opens a session. The caller must have verified the user's password.
+     *
      * @param password the stored hash against which the password was verified. The login fails if
-     * that hash is no longer current
+     *     that hash is no longer current
      */
     record LogIn(
             String name,

@@ -84,7 +84,10 @@ public final class AccessStateMachine {
                                             Reason.CONFLICT,
                                             "This invitation code has already been used, is more than a day old, or does not belong to this cluster"));
             case AccessInput.LogIn(var name, var passwordHash, var clientName, var sessionHash) ->
-                    accounts.user(name).flatMap(User::passwordHash).filter(passwordHash::equals).isPresent()
+                    accounts.user(name)
+                                    .flatMap(User::passwordHash)
+                                    .filter(passwordHash::equals)
+                                    .isPresent()
                             ? accepted(loginEvent(at, name, clientName, sessionHash))
                             : rejected(
                                     Reason.CONFLICT,
@@ -160,7 +163,9 @@ public final class AccessStateMachine {
                                 new TokenIssued(
                                         at,
                                         new Credential(
-                                                request.name(), request.secret(), at.plus(lifetime)),
+                                                request.name(),
+                                                request.secret(),
+                                                at.plus(lifetime)),
                                         request.permissions())));
     }
 
@@ -234,7 +239,9 @@ public final class AccessStateMachine {
                     updateUser(accounts, name, user -> user.withPassword(passwordHash));
             case LoggedIn(var at, var name, var session) ->
                     updateUser(
-                            accounts, name, user -> user.withSessions(addSession(user.sessions(), at, session)));
+                            accounts,
+                            name,
+                            user -> user.withSessions(addSession(user.sessions(), at, session)));
             case LoggedOut(_, var name, var sessionHash) ->
                     updateUser(
                             accounts,
@@ -293,10 +300,17 @@ public final class AccessStateMachine {
                 sameClientSessions.subList(
                         0, Math.max(0, sameClientSessions.size() + 1 - MAX_SESSIONS_PER_USER / 2));
         var retainedSessions =
-                validSessions.stream().filter(session -> !evictedSessions.contains(session)).toList();
+                validSessions.stream()
+                        .filter(session -> !evictedSessions.contains(session))
+                        .toList();
         return Stream.concat(
                         retainedSessions.stream()
-                                .skip(Math.max(0, retainedSessions.size() + 1 - MAX_SESSIONS_PER_USER)),
+                                .skip(
+                                        Math.max(
+                                                0,
+                                                retainedSessions.size()
+                                                        + 1
+                                                        - MAX_SESSIONS_PER_USER)),
                         Stream.of(newSession))
                 .toList();
     }

@@ -8,8 +8,9 @@ import java.util.stream.Stream;
 
 /**
  * The users and API tokens that may access the cluster.
+ *
  * @param version the number of changes applied so far. Of two {@code Accounts} instances, the newer
- * has the higher version.
+ *     has the higher version.
  */
 public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
     public static final Accounts EMPTY = new Accounts(0, List.of(), List.of());
@@ -108,7 +109,8 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
                         users.stream()
                                 .flatMap(user ->
                                         user.sessions().stream()
-                                                .filter(session -> session.secret().equals(secretHash))
+                                                .filter(session ->
+                                                        session.secret().equals(secretHash))
                                                 .map(session ->
                                                         toIdentity(
                                                                 session,

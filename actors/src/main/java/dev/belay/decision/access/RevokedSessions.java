@@ -14,6 +14,7 @@ import java.util.stream.Stream;
  * <p>When the list overflows, the session with the earliest expiry is dropped. To keep dropped
  * sessions revoked, a full list also revokes every session that expires no later than the list's
  * last entry.
+ *
  * @param sessions ordered by expiry, latest first
  */
 public record RevokedSessions(List<TokenSession> sessions) {

@@ -22,10 +22,11 @@ public final class SpecPermissions {
 
     /**
      * A file or bridge on a server, as used by a VM.
+     *
      * @param usage how the resource is attached, such as a disk's format, or "medium" for an ISO.
-     * Changing the usage requires permission too. Otherwise a guest could write a qcow2 header to
-     * its raw disk and name another file as the backing file. The user could then read that file by
-     * changing the disk's format to qcow2.
+     *     Changing the usage requires permission too. Otherwise a guest could write a qcow2 header
+     *     to its raw disk and name another file as the backing file. The user could then read that
+     *     file by changing the disk's format to qcow2.
      */
     private record HostResource(String usage, String name) {}
 

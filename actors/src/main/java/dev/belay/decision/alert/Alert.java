@@ -6,9 +6,10 @@ import java.time.Instant;
 
 /**
  * A notification that a problem has started, worsened or ended.
+ *
  * @param concern the problem, or its last reported state if it has ended
  * @param startedAt identifies this occurrence of the problem. All alerts for one occurrence
- * normally have the same value. Alerts from different nodes occasionally disagree.
+ *     normally have the same value. Alerts from different nodes occasionally disagree.
  */
 public record Alert(
         @WireName("occasion") Transition transition,

@@ -19,6 +19,7 @@ import java.util.stream.Stream;
  * Decides whether a problem (a {@link Concern}) has really ended. A problem can disappear from the
  * problem list merely because a worse problem hides it. A problem ends as {@code RESOLVED} if it
  * was fixed, or as {@code CLOSED} if its subject was removed or turned off.
+ *
  * @param reportingNodes the nodes that have reported their local problems
  */
 public record AlertResolution(

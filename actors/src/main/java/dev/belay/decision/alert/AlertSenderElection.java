@@ -13,8 +13,9 @@ public final class AlertSenderElection {
     /**
      * Returns this node's role in sending alerts. A node that is not the sender is either a
      * FOLLOWER or a STANDBY. A FOLLOWER treats due alerts as sent. A STANDBY treats them as unsent.
+     *
      * @param isViewCurrent whether this node's view of the cluster is up to date, which requires a
-     * quorum
+     *     quorum
      * @param anyUndelivered whether any node has alerts that it has not delivered yet
      */
     public static AlertTracker.SenderRole senderRole(

@@ -122,8 +122,9 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
 
     /**
      * Compares the current problems with the tracked ones and determines which alerts are due.
+     *
      * @param outcomeOf returns how a problem ended, or empty if it is not known to have ended (see
-     * {@link AlertResolution#outcome})
+     *     {@link AlertResolution#outcome})
      */
     public Result update(
             List<Concern> concerns,
@@ -187,7 +188,10 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                 now,
                 role)) {
             return new TrackedProblem(
-                    tracked.startedAt(), tracked.reported(), Optional.of(unreportedSince), Optional.empty());
+                    tracked.startedAt(),
+                    tracked.reported(),
+                    Optional.of(unreportedSince),
+                    Optional.empty());
         }
         if (role == SenderRole.SENDER) {
             alerts.add(

@@ -11,8 +11,9 @@ import java.util.Optional;
 
 /**
  * The input that a server needs to create a backup and then remove expired backups.
+ *
  * @param context the cluster's records of earlier backups. It is empty during an upgrade from Belay
- * 0.2.0, because old nodes do not send it. No backups are removed in that case.
+ *     0.2.0, because old nodes do not send it. No backups are removed in that case.
  */
 public record BackupJob(
         @WireName("order") BackupParameters parameters,

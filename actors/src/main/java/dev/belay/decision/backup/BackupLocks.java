@@ -34,9 +34,10 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
 
     /**
      * Acquires or renews a lock.
+     *
      * @param id identifies the lock
      * @param forRemoval true if the holder is about to remove the backup; false to pin the backup
-     * so that it cannot be removed
+     *     so that it cannot be removed
      */
     public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval)
             implements Input {}

@@ -14,17 +14,23 @@ import java.util.function.Predicate;
  * @param fileSystem the type and source of the file system currently mounted at {@code mountPoint}
  */
 public record BackupMountCheck(
-        String targetDirectory, String mountPoint, String fileSystem, Predicate<String> directoryExists) {
+        String targetDirectory,
+        String mountPoint,
+        String fileSystem,
+        Predicate<String> directoryExists) {
     private static final String ACCEPT_MOUNT_HINT =
             "Mount the backup storage. If the change is intended, run one backup with --accept-mount";
 
     /**
      * Compares the mount with that of earlier backups. The check also passes if the latest backup
      * is still present, because the same storage can reappear under a new device name or address.
+     *
      * @param latestBackupPerServer ordered from oldest to newest
      */
-    public Optional<String> checkMountUnchanged(ServerName self, List<StoredBackup> latestBackupPerServer) {
-        if (latestBackupPerServer.isEmpty() || directoryExists.test(latestBackupPerServer.getLast().directory())) {
+    public Optional<String> checkMountUnchanged(
+            ServerName self, List<StoredBackup> latestBackupPerServer) {
+        if (latestBackupPerServer.isEmpty()
+                || directoryExists.test(latestBackupPerServer.getLast().directory())) {
             return Optional.empty();
         }
         var latest = latestBackupPerServer.getLast();
@@ -65,7 +71,8 @@ public record BackupMountCheck(
                         && !context.recordedBackupNames().isEmpty()
                         && mountPoint.equals("/")
                         && context.recordedBackupNames().stream()
-                                .noneMatch(name -> directoryExists.test(targetDirectory + "/" + name));
+                                .noneMatch(
+                                        name -> directoryExists.test(targetDirectory + "/" + name));
         return areBackupsMissing
                 ? Optional.of(
                         "%s has none of this schedule's earlier backups, and nothing is mounted there. %s"

@@ -8,14 +8,15 @@ import java.util.Set;
 
 /**
  * The destination and retention settings of one backup.
+ *
  * @param directory the backup's directory on the server, which appears only once the backup is
- * complete. A relative path is resolved against the server's disk directory. For an absolute path,
- * the user must provide the parent directory.
+ *     complete. A relative path is resolved against the server's disk directory. For an absolute
+ *     path, the user must provide the parent directory.
  * @param specification the VM spec to use when this backup is restored
  * @param keepCount how many backups of the same series (such as daily or manual) to retain
- * afterward, or 0 to retain all
+ *     afterward, or 0 to retain all
  * @param protectedDirectories backup directories that must not be pruned, because existing VMs use
- * disk images in them
+ *     disk images in them
  */
 public record BackupParameters(
         @WireName("folder") String directory,

@@ -42,6 +42,7 @@ public sealed interface BackupPlanEvent extends JournalEvent {
 
     /**
      * A backup or snapshot was removed. Removals by the retention policy do not produce this event.
+     *
      * @param directory an empty string if the snapshot was never saved
      */
     record BackupRemoved(

@@ -72,7 +72,8 @@ public final class BackupPlanStateMachine {
     public static BackupPlans apply(BackupPlans state, BackupPlanEvent event) {
         return switch (event) {
             case BackupsPlanned(var at, var vm, var schedule) ->
-                    state.withPlan(vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
+                    state.withPlan(
+                            vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
             case BackupPlanEvent.BackupStored _,
                     BackupPlanEvent.SnapshotEvent _,
                     BackupPlanEvent.BackupRemoved _ ->

@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 /**
  * The backup plans of all VMs. A plan is tied to the VM's name, so it continues to apply after the
  * VM is deleted and restored.
+ *
  * @param plans sorted by VM name
  */
 public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
@@ -27,6 +28,7 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
 
     /**
      * Returns the most overdue plan, or empty if no backup can run now.
+     *
      * @param canBackUp tests whether a VM has a complete copy of its disks
      */
     public Optional<BackupPlan> nextDue(Instant now, Predicate<VmName> canBackUp) {

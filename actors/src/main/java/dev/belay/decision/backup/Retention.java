@@ -22,11 +22,15 @@ public final class Retention {
      *
      * <p>Duplicates are removed first. All scheduled backups of a stopped VM are identical, and
      * they must not displace the VM's earlier backups.
+     *
      * @param olderBackups the complete backups that precede the new backup
      * @param isDuplicate whether a backup has the same content as the new backup
      */
     public static <B> List<B> selectForRemoval(
-            List<B> olderBackups, int keepCount, Predicate<B> isDuplicate, ToLongFunction<B> sequenceNumber) {
+            List<B> olderBackups,
+            int keepCount,
+            Predicate<B> isDuplicate,
+            ToLongFunction<B> sequenceNumber) {
         return olderBackups.stream()
                 .sorted(
                         Comparator.comparing((B backup) -> !isDuplicate.test(backup))

@@ -9,9 +9,10 @@ import java.util.List;
 /**
  * The journal's record of a VM snapshot. The record is available even if no server can currently
  * read the snapshot.
+ *
  * @param id identifies one attempt to take the snapshot
  * @param node the server that stored the snapshot. For a pending snapshot, this is the node that
- * runs the task.
+ *     runs the task.
  * @param directory the path of the snapshot, or an empty string until it is saved
  * @param error an empty string unless the attempt failed
  */

@@ -8,7 +8,8 @@ import java.time.Instant;
 /** A change to the {@link ClusterState}. These events are stored permanently. */
 public sealed interface ClusterEvent extends JournalEvent {
     /** Automatic failover was disabled. Periods are numbered from 1. */
-    @WireName("ClusterDisarmed") record FailoverDisarmed(
+    @WireName("ClusterDisarmed")
+    record FailoverDisarmed(
             Instant at,
             @WireName("number") long periodNumber,
             @WireName("disarm") DisarmPeriod period)
@@ -18,5 +19,6 @@ public sealed interface ClusterEvent extends JournalEvent {
     record LeaseTermsSet(Instant at, LeaseTerms terms) implements ClusterEvent {}
 
     /** Automatic failover was enabled again. */
-    @WireName("ClusterArmed") record FailoverArmed(Instant at, @WireName("why") String reason) implements ClusterEvent {}
+    @WireName("ClusterArmed")
+    record FailoverArmed(Instant at, @WireName("why") String reason) implements ClusterEvent {}
 }

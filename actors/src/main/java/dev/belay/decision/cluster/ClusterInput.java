@@ -25,6 +25,7 @@ public sealed interface ClusterInput {
     /**
      * Proposes a joining server's lease terms (timing settings). The whole cluster uses the first
      * terms that are proposed.
+     *
      * @param replaceExisting whether an operator asked to replace the cluster's terms
      */
     @WireName("OfferTerms")

@@ -8,8 +8,8 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.cluster.ClusterEvent.FailoverArmed;
 import dev.belay.decision.cluster.ClusterEvent.FailoverDisarmed;
 import dev.belay.decision.cluster.ClusterEvent.LeaseTermsSet;
-import dev.belay.decision.cluster.ClusterState.FailoverEnabled;
 import dev.belay.decision.cluster.ClusterState.FailoverDisabled;
+import dev.belay.decision.cluster.ClusterState.FailoverEnabled;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 import java.time.Instant;
@@ -30,7 +30,6 @@ import java.util.Optional;
  *
  * <p>The VM and server state machines treat the failover setting as advisory. A stale value can
  * cause or delay a failover, but never makes a VM run twice.
- *
  */
 public final class ClusterStateMachine {
     public static final Duration MAX_DISARM_DURATION = Duration.ofHours(24);
@@ -70,7 +69,8 @@ public final class ClusterStateMachine {
             ClusterState state, Instant at, String reason) {
         return switch (state) {
             case FailoverEnabled _ -> new Ignored<>("already armed");
-            case FailoverDisabled _ -> new Accepted<>(List.of(new FailoverArmed(at, reason)), List.of());
+            case FailoverDisabled _ ->
+                    new Accepted<>(List.of(new FailoverArmed(at, reason)), List.of());
         };
     }
 
@@ -88,7 +88,8 @@ public final class ClusterStateMachine {
      * Returns a reason to refuse the node if its lease terms (timing settings) differ from the
      * cluster's.
      */
-    public static Optional<String> leaseTermsMismatch(LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
+    public static Optional<String> leaseTermsMismatch(
+            LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
         return clusterTerms.equals(nodeTerms)
                 ? Optional.empty()
                 : Optional.of(

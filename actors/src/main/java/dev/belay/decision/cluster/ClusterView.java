@@ -22,11 +22,12 @@ import java.util.Optional;
  * server has stopped.
  *
  * <p>The shortages, estimates and quorum are filled in only for reports to users.
+ *
  * @param disarmPeriod present while automatic failover is disabled
  * @param memoryClaims the memory needs of VMs that are waiting, or about to wait, for a server
  * @param shortages the VMs that would not fit elsewhere if all VMs of their server had to fail over
  * @param relatedVms the VMs that should be running and that affect the placement or start of other
- * VMs
+ *     VMs
  */
 public record ClusterView(
         List<ServerView> servers,
@@ -111,7 +112,8 @@ public record ClusterView(
     }
 
     public ClusterView withRelatedVms(Map<VmName, RelatedVm> vms) {
-        return new ClusterView(servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms);
+        return new ClusterView(
+                servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms);
     }
 
     public ClusterView withVmBootingOn(VmName vm, ServerName server) {
@@ -127,7 +129,8 @@ public record ClusterView(
         updated.computeIfPresent(
                 vm,
                 (_, previous) ->
-                        new RelatedVm(previous.antiAffinityGroup(), Optional.of(server), hasBooted));
+                        new RelatedVm(
+                                previous.antiAffinityGroup(), Optional.of(server), hasBooted));
         return withRelatedVms(updated);
     }
 
@@ -325,6 +328,7 @@ public record ClusterView(
     /**
      * Describes the memory that a VM would lack if its server failed. The VM alone would fit on
      * another server, but other VMs of the failed server take the memory first.
+     *
      * @param competingVms those other VMs; the list may be truncated
      * @param unlistedCount how many VMs were omitted from {@code competingVms}
      * @param missingMiB the smallest shortfall on any eligible server

@@ -6,6 +6,7 @@ import java.time.Instant;
 
 /**
  * A period during which automatic failover is disarmed (disabled).
+ *
  * @param at the start of the period
  */
 public record DisarmPeriod(

@@ -9,6 +9,7 @@ import java.util.Map;
 /**
  * Estimates for VMs that are waiting to start or are syncing their disks or memory. The estimates
  * are collected from the servers on demand.
+ *
  * @param queuePositions each waiting VM's position in its server's start queue, starting at 1
  * @param remainingSyncTimes the time left for each syncing VM, based on the transfer rate so far
  */

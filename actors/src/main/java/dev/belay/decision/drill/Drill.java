@@ -29,6 +29,7 @@ import java.util.stream.Stream;
  * A failover drill, in which one server is deliberately isolated from all other nodes for a while.
  * Its VMs fail over through the normal logic. This record compares the results with the forecast,
  * Belay's prediction of what happens to each VM.
+ *
  * @param startedAt wall-clock time, for display only
  * @param wasIsolationDetected whether the other nodes have detected the server's absence
  */
@@ -118,7 +119,9 @@ public record Drill(
         }
 
         private Measurement measure(Present vmState) {
-            var replicaId = ReplicaIds.current(vmState).filter(_ -> !ReplicaIds.isDownOrFailingOver(vmState));
+            var replicaId =
+                    ReplicaIds.current(vmState)
+                            .filter(_ -> !ReplicaIds.isDownOrFailingOver(vmState));
             return new Measurement(
                     replicaId.map(this::outcome).orElse(Outcome.STAYS_DOWN),
                     replicaId.map(ReplicaId::server),
@@ -263,7 +266,8 @@ public record Drill(
      * Records a VM's outcome as soon as the VM has recovered. If the VM does not recover, the final
      * check records its outcome.
      */
-    private VmResult measureIfSettled(VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
+    private VmResult measureIfSettled(
+            VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
         return findVm(vmResult.forecast().vm(), cluster.vms())
                 .filter(vmState -> vmResult.measurement().isEmpty() && vmState.vm().shouldRun())
                 .filter(vmState -> isFinalCheck || vmResult.isRunningWithout(vmState, server))

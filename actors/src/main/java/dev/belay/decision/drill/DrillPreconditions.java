@@ -35,7 +35,9 @@ public final class DrillPreconditions {
         return versionError
                 .or(() ->
                         Drill.refusalReason(
-                                requireNode(server, cluster), cluster, forecast(server, cluster, now)))
+                                requireNode(server, cluster),
+                                cluster,
+                                forecast(server, cluster, now)))
                 .or(() ->
                         needsPowerOffConsent
                                 ? Optional.of(

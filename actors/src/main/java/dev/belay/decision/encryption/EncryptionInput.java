@@ -33,6 +33,7 @@ public sealed interface EncryptionInput {
      * Registers the key of a joining node. Only the first key for each node is accepted, because
      * the join request travels in plaintext and an eavesdropper could replay it with a different
      * key.
+     *
      * @param address the node's address on the cluster network
      * @param key the public key
      */

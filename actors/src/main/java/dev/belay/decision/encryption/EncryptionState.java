@@ -9,11 +9,12 @@ import java.util.stream.Stream;
 
 /**
  * The state of the encryption between nodes, including each node's public key.
+ *
  * @param version the number of events applied; a higher value means a newer state
  * @param mayClosePlaintextPorts whether nodes may close their plaintext ports. This is allowed once
- * all nodes encrypt their traffic.
+ *     all nodes encrypt their traffic.
  * @param keys the published keys. The list may still contain the keys of removed nodes, which
- * callers must ignore.
+ *     callers must ignore.
  * @param pendingRotations the nodes that were asked for a new key and have not generated it yet
  */
 public record EncryptionState(

@@ -154,7 +154,8 @@ public final class EncryptionStateMachine {
         };
     }
 
-    private static List<ServerName> pendingRotationsWithout(EncryptionState state, ServerName node) {
+    private static List<ServerName> pendingRotationsWithout(
+            EncryptionState state, ServerName node) {
         return state.pendingRotations().stream().filter(other -> !other.equals(node)).toList();
     }
 

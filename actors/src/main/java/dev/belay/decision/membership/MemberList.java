@@ -9,12 +9,13 @@ import java.util.Optional;
 /**
  * The cluster's nodes, and which of them should be Raft voters. Only clusters that were created
  * with {@code belay init} use this list. It is empty if the nodes are configured statically.
+ *
  * @param version the number of events applied; a newer list has a higher version
  * @param nodes the nodes, in the order in which they joined
  * @param raftIdsIssued how many Raft IDs have ever been issued; used to make new IDs unique
  * @param maxVoters 3 or 5: the number of voters once there are enough nodes
  * @param formerNames the names of removed nodes. A name is never reused, because the cluster would
- * apply the new node's reports to the old node's VMs.
+ *     apply the new node's reports to the old node's VMs.
  */
 public record MemberList(
         @WireName("changes") long version,
@@ -35,6 +36,7 @@ public record MemberList(
 
     /**
      * A node of the cluster.
+     *
      * @param witness whether the node runs no VMs
      * @param address the node's address on the cluster network
      * @param raftId a Raft ID that no other node has ever had, or empty if the node should not vote
@@ -58,7 +60,9 @@ public record MemberList(
      *     retries.
      */
     public record Invitation(
-            @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
+            @WireName("hash") String tokenHash,
+            @WireName("end") Instant expiresAt,
+            Optional<ServerName> usedBy) {}
 
     /** Returns whether {@code belay init} has created the cluster. */
     public boolean isFounded() {

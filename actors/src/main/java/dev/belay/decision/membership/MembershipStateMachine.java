@@ -111,7 +111,10 @@ public final class MembershipStateMachine {
     }
 
     private static Optional<String> refusalReason(
-            MemberList members, Instant at, MembershipInput.Join request, Optional<Invitation> storedToken) {
+            MemberList members,
+            Instant at,
+            MembershipInput.Join request,
+            Optional<Invitation> storedToken) {
         var newTokenHint = "Create a new one by running 'belay server add' on a cluster node";
         if (storedToken.isEmpty()) {
             return Optional.of("This token does not belong to this cluster. " + newTokenHint);
@@ -125,17 +128,21 @@ public final class MembershipStateMachine {
             return Optional.of(
                     "This token has expired (tokens are valid for one hour). " + newTokenHint);
         }
-        if (request.replacedNode().isPresent() && members.node(request.replacedNode().get()).isEmpty()) {
+        if (request.replacedNode().isPresent()
+                && members.node(request.replacedNode().get()).isEmpty()) {
             return Optional.of(
                     "Cannot replace %s: no such node. See: belay server list"
                             .formatted(request.replacedNode().get()));
         }
-        if (members.node(request.name()).isPresent() || members.formerNames().contains(request.name())) {
+        if (members.node(request.name()).isPresent()
+                || members.formerNames().contains(request.name())) {
             return Optional.of(
                     "The name %s belongs to a %s member of this cluster. Choose a different name: belay join --name NAME"
                             .formatted(
                                     request.name(),
-                                    members.node(request.name()).isPresent() ? "current" : "former"));
+                                    members.node(request.name()).isPresent()
+                                            ? "current"
+                                            : "former"));
         }
         var addressOwner =
                 membersExcept(members, request.replacedNode())

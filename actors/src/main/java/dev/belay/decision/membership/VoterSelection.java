@@ -18,6 +18,7 @@ final class VoterSelection {
 
     /**
      * The result of a selection.
+     *
      * @param nodes the updated members; only voters have a Raft ID
      * @param raftIdsIssued the total number of Raft IDs ever issued
      */

@@ -58,7 +58,8 @@ public sealed interface ReplicaCommand {
     record GoSolo(ReplicaId replicaId, ReplicaId loser) implements ReplicaCommand {}
 
     /**
-     * Switches to the mirror's disks. The reply is {@code DisksBorrowed} or {@code DiskBorrowingFailed}.
+     * Switches to the mirror's disks. The reply is {@code DisksBorrowed} or {@code
+     * DiskBorrowingFailed}.
      */
     record BorrowDisks(ReplicaId replicaId, ReplicaId mirror) implements ReplicaCommand {}
 

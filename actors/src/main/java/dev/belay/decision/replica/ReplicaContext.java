@@ -11,4 +11,5 @@ import java.util.Optional;
  * @param isProcessRunning whether the hypervisor lists the replica as running
  * @param guestProblem a user-facing description of any problem with the guest
  */
-public record ReplicaContext(boolean hasValidLease, boolean isProcessRunning, Optional<String> guestProblem) {}
+public record ReplicaContext(
+        boolean hasValidLease, boolean isProcessRunning, Optional<String> guestProblem) {}

@@ -40,13 +40,15 @@ final class ReplicaDiskBorrowing {
                     attempts < ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS
                             ? startBorrowingDisks(state, running, mirror, attempts + 1)
                             : ReplicaPairing.killReplica(state, running);
-            case MigratingToDiskLender(var diskLender, var hasGuestMigrated) when diskLender.equals(mirror) ->
+            case MigratingToDiskLender(var diskLender, var hasGuestMigrated)
+                    when diskLender.equals(mirror) ->
                     hasGuestMigrated
                             ? onGuestMigrated(state, running, diskLender)
                             // During a migration, BorrowDisks makes the hypervisor abort the
                             // migration and report that it failed.
                             : Transition.of(
-                                    state, new ReplicaCommand.BorrowDisks(running.replicaId(), mirror));
+                                    state,
+                                    new ReplicaCommand.BorrowDisks(running.replicaId(), mirror));
             default -> Transition.of(state);
         };
     }
@@ -77,7 +79,8 @@ final class ReplicaDiskBorrowing {
         return isSwitchingToMirror(running, mirror)
                         && running.role() instanceof BorrowingDisks(_, var attempts, _)
                 ? Transition.of(
-                        state.withPhase(running.withRole(new BorrowingDisks(mirror, attempts, false))))
+                        state.withPhase(
+                                running.withRole(new BorrowingDisks(mirror, attempts, false))))
                 : Transition.of(state);
     }
 
@@ -96,13 +99,16 @@ final class ReplicaDiskBorrowing {
             case BorrowingDisks(var mirror, var attempts, _)
                     when mirror.equals(diskLender) && attempts == 0 ->
                     Transition.of(
-                            state.withPhase(running.withRole(new MigratingToDiskLender(diskLender, false))),
-                            new ReplicaCommand.Sync(running.replicaId(), diskLender, command.address()));
+                            state.withPhase(
+                                    running.withRole(new MigratingToDiskLender(diskLender, false))),
+                            new ReplicaCommand.Sync(
+                                    running.replicaId(), diskLender, command.address()));
             // The guest must finish switching to the mirror's disks before it can migrate.
             case BorrowingDisks(var mirror, var attempts, _)
                     when mirror.equals(diskLender) && attempts > 0 ->
                     borrowDisks(state, running, diskLender);
-            case MigratingToDiskLender(var target, var hasGuestMigrated) when target.equals(diskLender) && hasGuestMigrated ->
+            case MigratingToDiskLender(var target, var hasGuestMigrated)
+                    when target.equals(diskLender) && hasGuestMigrated ->
                     onGuestMigrated(state, running, diskLender);
             default -> Transition.of(state);
         };
@@ -112,7 +118,8 @@ final class ReplicaDiskBorrowing {
             ReplicaState state, Running running, ReplicaId diskLender) {
         return Transition.of(
                 state.withPhase(running.withRole(new MigratingToDiskLender(diskLender, true))),
-                new ReplicaCommand.NotifyEntity(new VmInput.GuestSent(running.replicaId(), diskLender)));
+                new ReplicaCommand.NotifyEntity(
+                        new VmInput.GuestSent(running.replicaId(), diskLender)));
     }
 
     /**
@@ -123,10 +130,14 @@ final class ReplicaDiskBorrowing {
             ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
         return failure.rolledBack()
                 ? Transition.of(
-                        state.withPhase(running.withRole(new BorrowingDisks(failure.secondary(), 0, false))),
+                        state.withPhase(
+                                running.withRole(
+                                        new BorrowingDisks(failure.secondary(), 0, false))),
                         new ReplicaCommand.NotifyEntity(
                                 new VmInput.SyncFailed(
-                                        running.replicaId(), failure.secondary(), failure.reason())))
+                                        running.replicaId(),
+                                        failure.secondary(),
+                                        failure.reason())))
                 : ReplicaPairing.killReplica(state, running);
     }
 

@@ -26,7 +26,8 @@ public sealed interface ReplicaInput {
     }
 
     /** The hypervisor found an existing replica when the node process started. */
-    record Discovered(ReplicaId replicaId, boolean running, String detail, ReplicaState.PairRole role)
+    record Discovered(
+            ReplicaId replicaId, boolean running, String detail, ReplicaState.PairRole role)
             implements ReplicaInput {
         public Discovered(ReplicaId replicaId, boolean running, String detail) {
             this(replicaId, running, detail, new ReplicaState.Alone());
@@ -65,6 +66,7 @@ public sealed interface ReplicaInput {
 
     /**
      * The replica has left its pair and now runs standalone.
+     *
      * @param loser the former peer, which must not continue
      */
     record WentSolo(ReplicaId replicaId, ReplicaId loser, List<Timing> timings)
@@ -74,7 +76,8 @@ public sealed interface ReplicaInput {
         }
     }
 
-    record GoSoloFailed(ReplicaId replicaId, ReplicaId loser, String reason) implements ReplicaInput {}
+    record GoSoloFailed(ReplicaId replicaId, ReplicaId loser, String reason)
+            implements ReplicaInput {}
 
     /** The guest has switched from its outdated local disks to the mirror's disks. */
     record DisksBorrowed(ReplicaId replicaId, ReplicaId mirror) implements ReplicaInput {}
@@ -97,8 +100,9 @@ public sealed interface ReplicaInput {
     /**
      * The hypervisor has terminated all of the VM's processes up to and including the epoch of
      * {@code replicaId}.
+     *
      * @param killReason a message for users, present if the guest ignored a shutdown request and
-     * was killed
+     *     was killed
      */
     record StopCompleted(ReplicaId replicaId, Optional<String> killReason) implements ReplicaInput {
         public StopCompleted(ReplicaId replicaId) {

@@ -26,10 +26,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * State transitions for pairing a running replica with a peer on another server, and for leaving the
- * pair. The VM's entity (its event-sourced actor) sends the commands and queries the replica's state.
- * To go solo is to continue without the peer, which is then called the loser.
- * {@link ReplicaDiskBorrowing} handles a replica that runs on its peer's disks.
+ * State transitions for pairing a running replica with a peer on another server, and for leaving
+ * the pair. The VM's entity (its event-sourced actor) sends the commands and queries the replica's
+ * state. To go solo is to continue without the peer, which is then called the loser. {@link
+ * ReplicaDiskBorrowing} handles a replica that runs on its peer's disks.
  *
  * <pre>
  *  Alone --sync--> Syncing --SyncCompleted--> Primary     Secondary
@@ -40,12 +40,11 @@ import java.util.Optional;
  * </pre>
  *
  * <p>A replica syncs each secondary at most once, even across node restarts, so that a delayed
- * command never restarts an abandoned sync. To enforce this, the server persists an epoch floor: the
- * highest epoch that it has used. A sync starts only if the secondary's epoch is above the floor, and
- * then raises the floor to that epoch.
+ * command never restarts an abandoned sync. To enforce this, the server persists an epoch floor:
+ * the highest epoch that it has used. A sync starts only if the secondary's epoch is above the
+ * floor, and then raises the floor to that epoch.
  *
  * <p>A replica leaves its peer only if the command refers to that peer or to a newer peer.
- *
  */
 public final class ReplicaPairing {
     /**
@@ -90,7 +89,8 @@ public final class ReplicaPairing {
                                 running.withRole(
                                         new Secondary(primary, Optional.of(prepared.address())))),
                         new NotifyEntity(
-                                new VmInput.SecondaryReady(running.replicaId(), prepared.address())))
+                                new VmInput.SecondaryReady(
+                                        running.replicaId(), prepared.address())))
                 : Transition.of(state);
     }
 
@@ -336,7 +336,8 @@ public final class ReplicaPairing {
         }
         if (!isPairProblem(report)) {
             return Transition.of(
-                    state.withPhase(running.withProblem(Optional.of(report))), new NotifyEntity(report));
+                    state.withPhase(running.withProblem(Optional.of(report))),
+                    new NotifyEntity(report));
         }
         if (peerOf(running.role()).isEmpty()) {
             return Transition.of(state);
@@ -344,7 +345,8 @@ public final class ReplicaPairing {
         boolean hasNoGuestProblem =
                 running.problem().filter(existing -> !isPairProblem(existing)).isEmpty();
         return Transition.of(
-                state.withPhase(hasNoGuestProblem ? running.withProblem(Optional.of(report)) : running),
+                state.withPhase(
+                        hasNoGuestProblem ? running.withProblem(Optional.of(report)) : running),
                 new NotifyEntity(report));
     }
 

@@ -12,6 +12,7 @@ import java.util.Optional;
  * The state of a replica, which is one VM's process on one server. The VM's entity (the
  * cluster-wide actor that manages the VM) authorizes each start and assigns it a {@link ReplicaId}.
  * Each replica has a higher epoch than the previous one.
+ *
  * @param epochFloor a persisted limit: only higher epochs may start on this server
  * @param phase the lifecycle phase of the newest replica
  */
@@ -51,6 +52,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The local replica and its peer.
+     *
      * @param isPrimary whether the local replica is the primary
      */
     public record ActivePair(ReplicaId local, ReplicaId peer, boolean isPrimary) {}
@@ -65,7 +67,8 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      *
      * @param pendingStop a stop command that arrived during the start
      */
-    public record Starting(ReplicaId replicaId, Optional<StopReplica> pendingStop) implements Phase {}
+    public record Starting(ReplicaId replicaId, Optional<StopReplica> pendingStop)
+            implements Phase {}
 
     /**
      * The replica is running.
@@ -95,9 +98,10 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The replica is syncing its secondary.
+     *
      * @param inProgress whether this node process is driving the sync. The flag is false if the
-     * sync began before the node restarted, or if the sync failed and was not rolled back. In both
-     * cases, the sync's status must be queried from the hypervisor.
+     *     sync began before the node restarted, or if the sync failed and was not rolled back. In
+     *     both cases, the sync's status must be queried from the hypervisor.
      */
     public record Syncing(ReplicaId secondary, boolean inProgress) implements PairRole {}
 
@@ -106,25 +110,29 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The replica waits for its primary or is in sync with it. Its output never reaches clients.
+     *
      * @param address where it listens for the primary, or empty after a restart of the node process
      */
     public record Secondary(ReplicaId primary, Optional<PairAddress> address) implements PairRole {}
 
     /**
      * The pair has split, and this replica is switching to standalone operation.
+     *
      * @param loser the former peer, which was not chosen to continue
      * @param inProgress whether the switch is under way. After a failure, the next command retries
-     * it.
+     *     it.
      */
-    public record GoingSolo(ReplicaId loser, int attempts, boolean inProgress) implements PairRole {}
+    public record GoingSolo(ReplicaId loser, int attempts, boolean inProgress)
+            implements PairRole {}
 
     /**
      * The guest uses (borrows) the disk copies on the mirror's server, because the local copies are
      * outdated.
+     *
      * @param attempts the number of attempts to switch to the mirror's copies, or zero once the
-     * switch has succeeded
+     *     switch has succeeded
      * @param inProgress whether the switch is under way. After a failure, the next command retries
-     * it.
+     *     it.
      */
     public record BorrowingDisks(ReplicaId mirror, int attempts, boolean inProgress)
             implements PairRole {}
@@ -132,17 +140,20 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
     /**
      * The guest is migrating to the disk lender, which is the mirror whose disks the guest is
      * using.
+     *
      * @param guestTransferred whether the mirror has received the complete guest. If so, the guest
-     * must never resume on this server.
+     *     must never resume on this server.
      */
-    public record MigratingToDiskLender(ReplicaId diskLender, boolean guestTransferred) implements PairRole {}
+    public record MigratingToDiskLender(ReplicaId diskLender, boolean guestTransferred)
+            implements PairRole {}
 
     /**
      * The hypervisor is stopping the replica.
      *
      * @param inProgress false if the stop failed, in which case the next command retries it
      */
-    public record Stopping(ReplicaId replicaId, boolean kill, boolean inProgress) implements Phase {}
+    public record Stopping(ReplicaId replicaId, boolean kill, boolean inProgress)
+            implements Phase {}
 
     /**
      * A failed start may have left processes running. They are terminated before the failure is

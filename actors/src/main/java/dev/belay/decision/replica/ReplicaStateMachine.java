@@ -25,8 +25,8 @@ import java.util.function.Function;
 
 /**
  * The pure state machine for a replica, which is one VM's process on one server. It executes the
- * commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a
- * {@link ReplicaId} with a higher epoch than the previous start.
+ * commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a {@link
+ * ReplicaId} with a higher epoch than the previous start.
  *
  * <pre>
  *                     +-- StartFailed --> CleaningUp --StopCompleted--+
@@ -43,7 +43,6 @@ import java.util.function.Function;
  * (safety.md 19). A replica is reported as not running only when all its processes have exited and
  * the epoch floor prevents it from starting again (safety.md 6). {@link ReplicaPairing} handles the
  * interaction with a peer on another server.
- *
  */
 public final class ReplicaStateMachine {
     private ReplicaStateMachine() {}
@@ -72,7 +71,8 @@ public final class ReplicaStateMachine {
                     onStopCompleted(state, replicaId, killReason);
             case ReplicaInput.StopFailed(var replicaId, _) -> onStopFailed(state, replicaId);
             case ReplicaInput.Exited(var replicaId, var cause, var detail) ->
-                    state.phase() instanceof Running running && running.replicaId().equals(replicaId)
+                    state.phase() instanceof Running running
+                                    && running.replicaId().equals(replicaId)
                             ? onExited(state, replicaId, cause, detail)
                             : Transition.of(state);
             case ReplicaInput.ProblemDetected(var replicaId, var report) ->
@@ -105,12 +105,15 @@ public final class ReplicaStateMachine {
                     ifRunning(
                             state,
                             replicaId,
-                            running -> ReplicaDiskBorrowing.onDisksBorrowed(state, running, mirror));
+                            running ->
+                                    ReplicaDiskBorrowing.onDisksBorrowed(state, running, mirror));
             case ReplicaInput.DiskBorrowingFailed(var replicaId, var mirror, _) ->
                     ifRunning(
                             state,
                             replicaId,
-                            running -> ReplicaDiskBorrowing.onDiskBorrowingFailed(state, running, mirror));
+                            running ->
+                                    ReplicaDiskBorrowing.onDiskBorrowingFailed(
+                                            state, running, mirror));
             case ReplicaInput.WentSolo event ->
                     ifRunning(
                             state,
@@ -229,14 +232,17 @@ public final class ReplicaStateMachine {
             ReplicaCommand startCommand) {
         return switch (state.phase()) {
             case Running phase
-                    when phase.replicaId().equals(replicaId) && startCommand instanceof Prepare command ->
+                    when phase.replicaId().equals(replicaId)
+                            && startCommand instanceof Prepare command ->
                     ReplicaPairing.onRepeatedPrepare(state, phase, command);
             case Running phase when phase.replicaId().equals(replicaId) ->
                     Transition.of(
                             state,
                             new NotifyEntity(
-                                    new VmInput.ReplicaStarted(replicaId, phase.detail(), List.of())));
-            case CleaningUp phase when phase.replicaId().equals(replicaId) -> retryCleanup(state, phase);
+                                    new VmInput.ReplicaStarted(
+                                            replicaId, phase.detail(), List.of())));
+            case CleaningUp phase when phase.replicaId().equals(replicaId) ->
+                    retryCleanup(state, phase);
             case Terminated phase when phase.replicaId().equals(replicaId) ->
                     Transition.of(state, new NotifyEntity(phase.report()));
             // Send ReplicaGone only in these two phases, which have no process left. In any other
@@ -250,7 +256,8 @@ public final class ReplicaStateMachine {
                                             Cause.STOPPED,
                                             "this epoch was already started and stopped on this server")));
             case Stopping phase
-                    when !phase.inProgress() && !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
+                    when !phase.inProgress()
+                            && !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
                     retryStop(state, phase);
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _
                     when !replicaId.epoch().isAfter(state.epochFloor()) ->
@@ -392,7 +399,8 @@ public final class ReplicaStateMachine {
             case Starting _ -> Transition.of(state);
             case CleaningUp phase when !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
                     retryCleanup(state, phase);
-            case CleaningUp phase when phase.inProgress() -> advanceEpochFloor(state, replicaId, state);
+            case CleaningUp phase when phase.inProgress() ->
+                    advanceEpochFloor(state, replicaId, state);
             case Stopping phase when phase.inProgress() && (phase.kill() || !command.kill()) ->
                     advanceEpochFloor(state, replicaId, state);
             case Running phase when phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
@@ -482,7 +490,8 @@ public final class ReplicaStateMachine {
             case Stopping phase when phase.replicaId().equals(replicaId) ->
                     Transition.of(state.withPhase(new Stopping(replicaId, phase.kill(), false)));
             case CleaningUp phase when phase.replicaId().equals(replicaId) ->
-                    Transition.of(state.withPhase(new CleaningUp(replicaId, phase.report(), false)));
+                    Transition.of(
+                            state.withPhase(new CleaningUp(replicaId, phase.report(), false)));
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
                     Transition.of(state);
         };
@@ -502,7 +511,8 @@ public final class ReplicaStateMachine {
             ReplicaId replicaId,
             Optional<ReplicaId> lockstepPeer) {
         return switch (state.phase()) {
-            case Running phase when phase.replicaId().equals(replicaId) && context.isProcessRunning() ->
+            case Running phase
+                    when phase.replicaId().equals(replicaId) && context.isProcessRunning() ->
                     reportRunningStatus(state, phase, context, lockstepPeer);
             // The exit notification may have been missed, for example while reattaching after a
             // node restart.
@@ -560,14 +570,16 @@ public final class ReplicaStateMachine {
             case Terminated phase when replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
                     reattach(state, discovered);
             case Running phase
-                    when discovered.running() && replicaId.epoch().isAfter(phase.replicaId().epoch()) -> {
+                    when discovered.running()
+                            && replicaId.epoch().isAfter(phase.replicaId().epoch()) -> {
                 var transition = reattach(state, discovered);
                 var commands = new ArrayList<>(transition.commands());
                 commands.add(new Terminate(phase.replicaId(), true));
                 yield new Transition<>(transition.state(), commands);
             }
             case Running phase
-                    when discovered.running() && phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
+                    when discovered.running()
+                            && phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(state, new Terminate(replicaId, true));
             case Terminated _ when discovered.running() ->
                     Transition.of(

@@ -123,8 +123,7 @@ public record ComponentStateMachine(
                             .orElseGet(() -> TrackedComponent.initial(reading)));
         }
         trackedComponents.stream()
-                .filter(tracked ->
-                        readings.stream().noneMatch(tracked.reported()::isSameComponent))
+                .filter(tracked -> readings.stream().noneMatch(tracked.reported()::isSameComponent))
                 .flatMap(tracked -> tracked.afterAbsence(maxRecoveryPolls).stream())
                 .forEach(next::add);
         return new ComponentStateMachine(next, maxRecoveryPolls);

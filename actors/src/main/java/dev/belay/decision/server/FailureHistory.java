@@ -7,9 +7,10 @@ import java.util.List;
 /**
  * Tracks a server's recent failures. A server that fails repeatedly is quarantined. This record has
  * no clock: external timers expire old failures and lift the quarantine.
+ *
  * @param count the total number of failures
  * @param recent the sequence numbers (starting at 1) of the failures within {@link #WINDOW}, oldest
- * first. At most {@link #QUARANTINE_THRESHOLD} are kept
+ *     first. At most {@link #QUARANTINE_THRESHOLD} are kept
  * @param quarantined whether VMs are placed on this server only as a last resort
  */
 public record FailureHistory(long count, List<Long> recent, boolean quarantined) {

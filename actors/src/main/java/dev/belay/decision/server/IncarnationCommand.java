@@ -9,8 +9,9 @@ import dev.belay.model.Incarnation;
 public sealed interface IncarnationCommand {
     /**
      * Stores the incarnation on disk before any later command runs.
+     *
      * @param cleanedUp true if all processes of the incarnation have been killed and cannot start
-     * again
+     *     again
      */
     record Persist(Incarnation incarnation, boolean cleanedUp) implements IncarnationCommand {}
 

@@ -20,9 +20,10 @@ public sealed interface IncarnationInput {
     /**
      * A command from the server's entity to terminate all processes of incarnations up to and
      * including {@code upTo}.
+     *
      * @param fenced whether {@code upTo} was fenced. If this flag is false and the node is running
-     * as {@code upTo}, the command is stale: the entity sent it before receiving the node's join
-     * request. The node may then skip the cleanup.
+     *     as {@code upTo}, the command is stale: the entity sent it before receiving the node's
+     *     join request. The node may then skip the cleanup.
      */
     record CleanUp(Incarnation upTo, boolean fenced) implements IncarnationInput {}
 

@@ -12,18 +12,20 @@ public sealed interface IncarnationState {
 
     /**
      * The node is discovering which VMs its previous process left running.
+     *
      * @param rebooted whether the server has rebooted since it received its last incarnation. If
-     * so, the server never uses that incarnation again, even if a delayed reply from the cluster
-     * confirms it.
+     *     so, the server never uses that incarnation again, even if a delayed reply from the
+     *     cluster confirms it.
      */
     record Reattaching(Incarnation lastIncarnation, boolean cleanedUp, boolean rebooted)
             implements IncarnationState {}
 
     /**
      * The server is requesting admission to the cluster.
+     *
      * @param cleanedUp whether the VM processes of {@code lastIncarnation} and all earlier
-     * incarnations have been killed. Once a join request has reported the cleanup, {@code
-     * lastIncarnation} must never be used again.
+     *     incarnations have been killed. Once a join request has reported the cleanup, {@code
+     *     lastIncarnation} must never be used again.
      */
     record Joining(Incarnation lastIncarnation, boolean cleanedUp) implements IncarnationState {}
 
@@ -46,6 +48,7 @@ public sealed interface IncarnationState {
 
     /**
      * The server is killing all its VM processes.
+     *
      * @param upTo the newest incarnation that the cleanup covers
      * @param inProgress false if the attempt failed and will be retried
      */

@@ -4,13 +4,13 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspensionEnded;
 import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
 import dev.belay.decision.server.ServerEvent.MemoryChanged;
 import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
-import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerState.Live;
 import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Server;
@@ -50,7 +50,8 @@ final class ServerAdmission {
         return new Accepted<>(events, ServerReservations.admissionActions((Live) updated));
     }
 
-    private static List<ServerEvent> eventsForReportedChanges(Live state, Instant at, ServerInput.Join join) {
+    private static List<ServerEvent> eventsForReportedChanges(
+            Live state, Instant at, ServerInput.Join join) {
         var events = new ArrayList<ServerEvent>();
         if (!state.server().hasSufficientExpiryWaitFor(join.leaseTerms())) {
             events.add(new LeaseTermsReported(at, join.leaseTerms()));

@@ -35,7 +35,8 @@ final class ServerDamping {
      * this node or in shared equipment, such as a switch (safety.md 16).
      */
     static boolean isMassFailure(ServerInput.Lost lost) {
-        return lost.unreachableServerCount() >= 2 && lost.unreachableServerCount() * 2 > lost.totalServerCount();
+        return lost.unreachableServerCount() >= 2
+                && lost.unreachableServerCount() * 2 > lost.totalServerCount();
     }
 
     /** Records a failure, and quarantines the server if that reaches the threshold. */
@@ -75,7 +76,8 @@ final class ServerDamping {
                 : endQuarantine(at, "the server stayed up for the full cool-down period");
     }
 
-    static Decision<ServerEvent, ServerAction> onEndQuarantineRequest(Registered state, Instant at) {
+    static Decision<ServerEvent, ServerAction> onEndQuarantineRequest(
+            Registered state, Instant at) {
         // Also clear the failures of a server that is not quarantined yet. Otherwise a single
         // failure could quarantine a server that the operator has just declared healthy.
         return state.failures().quarantined() || !state.failures().recent().isEmpty()

@@ -54,6 +54,7 @@ public sealed interface ServerEvent extends JournalEvent {
 
     /**
      * The server reported a change in its missing prerequisites.
+     *
      * @param missingPrerequisites for each VM that the server now cannot start, the reason why
      */
     @WireName("LacksChanged")
@@ -73,6 +74,7 @@ public sealed interface ServerEvent extends JournalEvent {
     /**
      * The server stopped responding. The cluster waits for the server's lease to expire. Meanwhile,
      * the server gets no new lease and no new VM. Its VMs have not been reassigned yet.
+     *
      * @param suspicionId distinguishes this suspicion from earlier suspicions of the same server
      */
     @WireName("ServerDoubted")
@@ -107,7 +109,8 @@ public sealed interface ServerEvent extends JournalEvent {
      * The incarnation will never get another lease. Its VMs may keep running until {@link
      * FencingProved}.
      */
-    @WireName("ServerFenced") record FencingBegan(
+    @WireName("ServerFenced")
+    record FencingBegan(
             Instant at, ServerName name, Incarnation incarnation, List<Evidence> evidence)
             implements ServerEvent, GuardedEvent {
         public FencingBegan {
@@ -154,6 +157,7 @@ public sealed interface ServerEvent extends JournalEvent {
 
     /**
      * The server must be evacuated and gets no new VMs.
+     *
      * @param restartVms whether VMs that cannot migrate may be restarted elsewhere
      */
     record MaintenanceBegan(Instant at, boolean restartVms) implements ServerEvent {}

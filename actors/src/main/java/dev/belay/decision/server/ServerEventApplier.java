@@ -6,6 +6,7 @@ import dev.belay.decision.server.ServerEvent.ComponentsChanged;
 import dev.belay.decision.server.ServerEvent.FailureCounted;
 import dev.belay.decision.server.ServerEvent.FailureForgotten;
 import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
+import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerEvent.FencingProofVoided;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspended;
@@ -20,7 +21,6 @@ import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.QuarantineBegan;
 import dev.belay.decision.server.ServerEvent.QuarantineEnded;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
-import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerEvent.ServerSuspected;
 import dev.belay.decision.server.ServerEvent.SuspicionCleared;
 import dev.belay.decision.server.ServerState.Fenced;
@@ -69,9 +69,14 @@ public final class ServerEventApplier {
                             List.of());
             case MemoryChanged(_, var memoryMiB) ->
                     updateLive(
-                            state, event, live -> live.withServer(live.server().withMemory(memoryMiB)));
+                            state,
+                            event,
+                            live -> live.withServer(live.server().withMemory(memoryMiB)));
             case LeaseTermsReported(_, var terms) ->
-                    updateLive(state, event, live -> live.withServer(live.server().withLeaseTerms(terms)));
+                    updateLive(
+                            state,
+                            event,
+                            live -> live.withServer(live.server().withLeaseTerms(terms)));
             case QemuReported(_, var qemu) -> updateLive(state, event, live -> live.withQemu(qemu));
             case ComponentsChanged(_, var components) ->
                     updateLive(state, event, live -> live.withComponents(components));
@@ -148,7 +153,8 @@ public final class ServerEventApplier {
             }
             case QuarantineEnded _ -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.withFailures(registered.failures().withoutRecentFailuresOrQuarantine());
+                yield registered.withFailures(
+                        registered.failures().withoutRecentFailuresOrQuarantine());
             }
             case FencingSuspended(_, var unreachableServers, var totalServers) ->
                     expectState(Live.class, state, event)

@@ -67,8 +67,9 @@ public sealed interface ServerInput {
 
     /**
      * The server is not responding.
+     *
      * @param unreachableServerCount how many servers vanished at about the same time, including
-     * this one and any that have only just returned
+     *     this one and any that have only just returned
      * @param totalServerCount how many servers there were before they vanished
      * @param failoverEnabled whether automatic failover is enabled
      * @param fencingFutile true if no VM would benefit from fencing; see {@link UnreachablePairs}
@@ -113,6 +114,7 @@ public sealed interface ServerInput {
     /**
      * Every lease of this incarnation has expired. The entity's node measured this on its own
      * clock, with a safety margin.
+     *
      * @param suspicionId copied from {@link ServerAction.AwaitLeaseExpiry}
      * @param latestObservation empty if the server no longer counts as lost
      */

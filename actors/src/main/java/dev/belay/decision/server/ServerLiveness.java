@@ -15,14 +15,15 @@ import java.util.Optional;
  * observations are heartbeats and connection probes. They are evidence, not proof: a firewall that
  * rejects connections looks like a dead process. The verdict allows fencing, but the server's VMs
  * count as stopped only once there is a {@link FencingProof}.
+ *
  * @param wasEverUp whether this node has seen the server as a cluster member
  * @param missingSince when the server's heartbeats stopped or it left the cluster; empty while
- * heartbeats arrive
+ *     heartbeats arrive
  * @param respondingAgainAt when the missing server's node process first answered a probe again. The
- * process is rejoining, but may be in a crash loop
+ *     process is rejoining, but may be in a crash loop
  * @param lastStableAt when the missing server's node process last answered a probe, provided that
- * it had been responding for {@link #MIN_STABLE_UPTIME}. Timeouts count from this time. That gives
- * a stable process time to restart, which may be necessary for rejoining
+ *     it had been responding for {@link #MIN_STABLE_UPTIME}. Timeouts count from this time. That
+ *     gives a stable process time to restart, which may be necessary for rejoining
  * @param nodeProbes the latest probes of the node process
  * @param watchdogProbes the latest probes of the watchdog processes that supervise the server's VMs
  * @param lastOutage the most recent outage that has ended
@@ -89,12 +90,14 @@ public record ServerLiveness(
 
     /**
      * The timeouts after which a server is declared lost.
+     *
      * @param silenceTimeout how long probes may go unanswered after the heartbeats have stopped
      * @param refusalTimeout how long the node process may refuse connections while VMs might be
-     * running. This gives the service manager time to restart the process
+     *     running. This gives the service manager time to restart the process
      * @param absenceTimeout how long a server may stay out of the cluster without a sign of life
      */
-    public record Timeouts(Duration silenceTimeout, Duration refusalTimeout, Duration absenceTimeout) {}
+    public record Timeouts(
+            Duration silenceTimeout, Duration refusalTimeout, Duration absenceTimeout) {}
 
     public sealed interface Verdict {
         record Healthy() implements Verdict {}
@@ -103,8 +106,9 @@ public record ServerLiveness(
 
         /**
          * The server has failed.
+         *
          * @param isProcessDead whether the node process counts as dead because connections to it
-         * are refused
+         *     are refused
          */
         record Lost(String reason, boolean isProcessDead) implements Verdict {}
     }
@@ -236,7 +240,9 @@ public record ServerLiveness(
                             hasElapsed(
                                             now,
                                             lastSignOfLife,
-                                            max(timeouts.absenceTimeout(), timeouts.refusalTimeout()))
+                                            max(
+                                                    timeouts.absenceTimeout(),
+                                                    timeouts.refusalTimeout()))
                                     || (wasEverUp
                                             && hasElapsed(
                                                     now,
@@ -259,7 +265,8 @@ public record ServerLiveness(
         };
     }
 
-    private static Verdict lostIfTimedOut(boolean hasTimedOut, String reason, boolean isProcessDead) {
+    private static Verdict lostIfTimedOut(
+            boolean hasTimedOut, String reason, boolean isProcessDead) {
         return hasTimedOut ? new Verdict.Lost(reason, isProcessDead) : new Verdict.Wait(reason);
     }
 
@@ -280,8 +287,9 @@ public record ServerLiveness(
      * Returns whether this server vanished at about the same time as another server that is still
      * down. The result can be true even if this server has just returned, because servers reconnect
      * at different times after a network failure.
+     *
      * @param window the maximum time between the starts of the two outages, and also between their
-     * ends
+     *     ends
      */
     boolean vanishedAtAboutSameTime(Duration otherLostAt, Duration now, Duration window) {
         var recentOutage = respondingAgainAt.isPresent() ? currentOrLastOutage(now) : lastOutage;

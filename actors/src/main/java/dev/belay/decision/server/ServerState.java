@@ -40,11 +40,12 @@ public sealed interface ServerState {
     /**
      * The server is admitted. Its lease (its permission to run VMs) is renewed, and VMs may be
      * placed on it.
+     *
      * @param fencingSuspension present if the server is unresponsive but fencing is suspended
      * @param qemu empty until the server has reported on its QEMU
      * @param components the last reported hardware health, or empty before the first report
      * @param missingPrerequisites the VMs that the server would be unable to start, each with the
-     * reported reason
+     *     reported reason
      */
     record Live(
             Server server,
@@ -206,6 +207,7 @@ public sealed interface ServerState {
     /**
      * The server is unresponsive, and the cluster is waiting for the server's lease to expire. The
      * VMs stay assigned to the server, because it may still respond in time.
+     *
      * @param live the state to return to if the server responds
      * @param suspicionId distinguishes this wait from earlier waits
      */
@@ -333,10 +335,11 @@ public sealed interface ServerState {
 
     /**
      * One incarnation (generation) of a server.
+     *
      * @param bootId the kernel's boot ID. The incarnation is valid only during that boot.
      * @param memoryMiB the memory available to guests
      * @param terms the settings of the longest lease that this incarnation may hold. Empty if an
-     * older Belay version did not record them.
+     *     older Belay version did not record them.
      */
     record Server(
             ServerName name,

@@ -9,9 +9,9 @@ import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
+import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspended;
-import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
 import dev.belay.decision.server.ServerState.Live;
@@ -45,7 +45,6 @@ import java.util.Optional;
  * <p>{@link FencingBegan} only begins the fencing. It is complete once there is proof: the lease
  * expired (LEASE), the server rebooted (REBOOTED) or stopped its own VMs (CLEANED), or the fence
  * agent (AGENT) or an operator (PERSON) confirmed that the server is off.
- *
  */
 public final class ServerStateMachine {
     private ServerStateMachine() {}
@@ -120,7 +119,9 @@ public final class ServerStateMachine {
                             ? ignored("fencing is already suspended")
                             : accepted(
                                     new FencingSuspended(
-                                            at, lost.unreachableServerCount(), lost.totalServerCount()));
+                                            at,
+                                            lost.unreachableServerCount(),
+                                            lost.totalServerCount()));
             case ServerInput.Lost lost when lost.fencingFutile() ->
                     ignored("the server only runs unreachable lockstep pairs");
             case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
@@ -182,9 +183,12 @@ public final class ServerStateMachine {
         var events = new ArrayList<ServerEvent>();
         var actions = new ArrayList<ServerAction>();
         events.add(new FencingBegan(at, server.name(), server.incarnation(), evidence));
-        actions.add(ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID));
+        actions.add(
+                ServerAction.AwaitLeaseExpiry.of(
+                        server, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID));
         addFenceAgentCall(actions, state, ServerReservations.vmsWithReservations(state));
-        addLostNotifications(actions, server, ServerReservations.vmsWithReservations(state), evidence);
+        addLostNotifications(
+                actions, server, ServerReservations.vmsWithReservations(state), evidence);
         // Outages are expected in maintenance mode and do not count toward quarantine.
         if (state.maintenance().isEmpty()) {
             ServerDamping.recordFailure(state.failures(), at, events, actions);
@@ -204,7 +208,10 @@ public final class ServerStateMachine {
         }
         var completion =
                 completeFencing(
-                        server, ServerReservations.vmsWithReservations(state), at, shutdownProof(at));
+                        server,
+                        ServerReservations.vmsWithReservations(state),
+                        at,
+                        shutdownProof(at));
         var events = new ArrayList<ServerEvent>();
         events.add(new FencingBegan(at, server.name(), server.incarnation(), List.of()));
         events.addAll(completion.events());
@@ -379,7 +386,8 @@ public final class ServerStateMachine {
                         state.proof().kind() == FencingProof.Kind.PERSON
                                 ? "the server responded after an operator had confirmed it was off"
                                 : "the server responded after its fence agent had confirmed it was off, so the agent is not trusted"),
-                ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID),
+                ServerAction.AwaitLeaseExpiry.of(
+                        server, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID),
                 new ServerAction.RequestCleanup(server.name(), server.incarnation(), true));
     }
 
@@ -392,8 +400,9 @@ public final class ServerStateMachine {
 
     /**
      * Replies to a query about an incarnation from a VM's entity (its event-sourced actor).
+     *
      * @param status the reply for the latest incarnation, or empty if that incarnation is live and
-     * no reply is needed
+     *     no reply is needed
      */
     static Decision<ServerEvent, ServerAction> replyWithStatus(
             Server server,

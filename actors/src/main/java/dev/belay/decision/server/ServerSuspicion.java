@@ -69,7 +69,8 @@ final class ServerSuspicion {
                     expiry.latestObservation()
                             .map(observation ->
                                     mayBeFenced(observation)
-                                            ? fenceAfterLeaseExpiry(state, at, expiry.detail(), observation)
+                                            ? fenceAfterLeaseExpiry(
+                                                    state, at, expiry.detail(), observation)
                                             : skipFencing(state, at, observation))
                             .orElseGet(() ->
                                     clearSuspicion(
@@ -112,7 +113,9 @@ final class ServerSuspicion {
     }
 
     private static boolean mayBeFenced(ServerInput.Lost lost) {
-        return lost.failoverEnabled() && !ServerDamping.isMassFailure(lost) && !lost.fencingFutile();
+        return lost.failoverEnabled()
+                && !ServerDamping.isMassFailure(lost)
+                && !lost.fencingFutile();
     }
 
     /** A brief outage counts as a failure. Otherwise a flapping server would go unnoticed. */
@@ -143,7 +146,9 @@ final class ServerSuspicion {
                         List.of(
                                 clearedEvent(state, at, "most servers are not responding"),
                                 new FencingSuspended(
-                                        at, lost.unreachableServerCount(), lost.totalServerCount())),
+                                        at,
+                                        lost.unreachableServerCount(),
+                                        lost.totalServerCount())),
                         coolDownActions(state, state.failures().quarantined()))
                 : clearSuspicion(state, at, "fencing is currently not allowed");
     }

@@ -44,6 +44,7 @@ public record StartQueue(
     /**
      * Handles a start command. A duplicate of a dispatched command is passed on at once. If the VM
      * is already queued, only the command with the higher epoch is kept.
+     *
      * @param now monotonic time
      */
     public Transition<StartQueue, StartReplica> enqueue(StartReplica command, Duration now) {
@@ -61,7 +62,8 @@ public record StartQueue(
                 queue.add(other);
             } else if (other.replicaId().epoch().isAfter(replicaId.epoch())) {
                 return Transition.of(this);
-            } else if (other.replicaId().equals(replicaId) && priority(other) == priority(command)) {
+            } else if (other.replicaId().equals(replicaId)
+                    && priority(other) == priority(command)) {
                 // A duplicate keeps its position.
                 position = queue.size();
             }
@@ -109,7 +111,8 @@ public record StartQueue(
         var toStart = new ArrayList<StartReplica>();
         for (var command : waiting) {
             if (mayStart(command, newDispatched, now)) {
-                newDispatched.removeIf(start -> start.replicaId().vm().equals(command.replicaId().vm()));
+                newDispatched.removeIf(
+                        start -> start.replicaId().vm().equals(command.replicaId().vm()));
                 newDispatched.add(
                         new DispatchedStart(
                                 command.replicaId(), priority(command), now.plus(SLOT_TIMEOUT)));
@@ -126,9 +129,12 @@ public record StartQueue(
      * toward the concurrency limit, so that less important VMs do not delay this VM. To avoid
      * overload, starts of all priorities together are capped at twice the limit.
      */
-    private boolean mayStart(StartReplica command, List<DispatchedStart> dispatchedStarts, Duration now) {
+    private boolean mayStart(
+            StartReplica command, List<DispatchedStart> dispatchedStarts, Duration now) {
         var activeStarts =
-                dispatchedStarts.stream().filter(start -> start.slotExpiresAt().compareTo(now) > 0).toList();
+                dispatchedStarts.stream()
+                        .filter(start -> start.slotExpiresAt().compareTo(now) > 0)
+                        .toList();
         return activeStarts.size() < 2 * concurrency
                 && activeStarts.stream()
                                 .filter(start -> start.priority() >= priority(command))

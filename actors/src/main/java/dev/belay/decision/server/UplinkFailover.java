@@ -11,4 +11,7 @@ import dev.belay.model.WireName;
  * @param tunnelId chosen at random for each failover, so that it cannot be guessed
  */
 public record UplinkFailover(
-        String bridge, @WireName("from") ServerName uplinkBorrower, @WireName("through") ServerName uplinkLender, @WireName("number") int tunnelId) {}
+        String bridge,
+        @WireName("from") ServerName uplinkBorrower,
+        @WireName("through") ServerName uplinkLender,
+        @WireName("number") int tunnelId) {}

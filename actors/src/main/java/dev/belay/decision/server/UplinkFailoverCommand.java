@@ -8,8 +8,9 @@ package dev.belay.decision.server;
 public sealed interface UplinkFailoverCommand {
     /**
      * Asks the lender to open its end of the tunnel, or to keep it open.
+     *
      * @param requireGateway if true, the lender must refuse unless it can reach the gateway. This
-     * is set when the requesting server cannot reach the gateway.
+     *     is set when the requesting server cannot reach the gateway.
      */
     record RequestUplink(UplinkFailover failover, boolean requireGateway)
             implements UplinkFailoverCommand {}

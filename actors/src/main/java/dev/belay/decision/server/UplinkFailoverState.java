@@ -26,9 +26,10 @@ public sealed interface UplinkFailoverState {
 
     /**
      * Traffic is tunneled through another server.
+     *
      * @param unansweredPolls the number of polls since that server last confirmed the tunnel
      * @param pollsSinceNeeded consecutive polls in which the tunnel was not needed, because the
-     * local uplink was healthy or had no guests
+     *     local uplink was healthy or had no guests
      */
     record Rerouted(UplinkFailover failover, int unansweredPolls, int pollsSinceNeeded)
             implements UplinkFailoverState {}

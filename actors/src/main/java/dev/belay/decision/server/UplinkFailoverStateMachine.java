@@ -94,7 +94,8 @@ public final class UplinkFailoverStateMachine {
                 var timedOutRequest = state.pendingRequest().get();
                 var next =
                         requestFromNextServer(
-                                poll, withServer(state.triedServers(), timedOutRequest.uplinkLender()));
+                                poll,
+                                withServer(state.triedServers(), timedOutRequest.uplinkLender()));
                 yield withCommand(next, new ReleaseUplink(timedOutRequest));
             }
             // Do not time out on the first poll, which may come right after the request.
@@ -134,7 +135,8 @@ public final class UplinkFailoverStateMachine {
             case UplinkFailoverInput.Opened(var failover) ->
                     Transition.of(state, new ReleaseUplink(failover));
             case UplinkFailoverInput.Refused(var failover) when failover.equals(state.failover()) ->
-                    Transition.of(new Requesting(Optional.empty(), 0, Set.of(failover.uplinkLender())));
+                    Transition.of(
+                            new Requesting(Optional.empty(), 0, Set.of(failover.uplinkLender())));
             case UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
     }

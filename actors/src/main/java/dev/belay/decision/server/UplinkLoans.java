@@ -2,9 +2,9 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Transition;
-import dev.belay.decision.server.UplinkFailoverCommand.StopLendingUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.LendUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.Refuse;
+import dev.belay.decision.server.UplinkFailoverCommand.StopLendingUplink;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Map;
@@ -56,8 +56,7 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
         return new Transition<>(new UplinkLoans(updatedLoans), commands);
     }
 
-    public Transition<UplinkLoans, UplinkFailoverCommand> onRelease(
-            UplinkFailover failover) {
+    public Transition<UplinkLoans, UplinkFailoverCommand> onRelease(UplinkFailover failover) {
         var updatedLoans = new HashMap<>(pollsSinceRenewal);
         return updatedLoans.remove(failover) == null
                 ? Transition.of(this)
@@ -66,11 +65,11 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
 
     /**
      * Ends the uplink's expired loans. If the uplink can no longer be lent, ends all of its loans.
+     *
      * @param periodic true for the once-per-second poll, and false for a check that an event
-     * triggered. Only periodic polls count toward expiry.
+     *     triggered. Only periodic polls count toward expiry.
      */
-    public Transition<UplinkLoans, UplinkFailoverCommand> onPoll(
-            Uplink uplink, boolean periodic) {
+    public Transition<UplinkLoans, UplinkFailoverCommand> onPoll(Uplink uplink, boolean periodic) {
         var updatedLoans = new HashMap<>(pollsSinceRenewal);
         var commands = new ArrayList<UplinkFailoverCommand>();
         var refusal = refusalReason(uplink);
@@ -105,6 +104,7 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
     }
 
     private static boolean hasSameBorrowerAndBridge(UplinkFailover failover, UplinkFailover other) {
-        return failover.bridge().equals(other.bridge()) && failover.uplinkBorrower().equals(other.uplinkBorrower());
+        return failover.bridge().equals(other.bridge())
+                && failover.uplinkBorrower().equals(other.uplinkBorrower());
     }
 }

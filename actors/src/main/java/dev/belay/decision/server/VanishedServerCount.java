@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * How many servers became unresponsive (vanished) at about the same time, from one node's point of
  * view. If most servers vanished together, the cause is probably a network failure, and no server
  * is fenced (safety.md 16).
+ *
  * @param vanished includes servers that have just returned
  * @param total the vanished servers plus those that still respond
  */
@@ -17,6 +18,7 @@ public record VanishedServerCount(int vanished, int total) {
 
     /**
      * Counts {@code lostServer} and the servers that vanished together with it.
+     *
      * @param livenessByServer this node's observations of all servers
      * @param now this node's monotonic time
      * @param window servers that vanish within this time of each other count as vanishing together
@@ -51,7 +53,8 @@ public record VanishedServerCount(int vanished, int total) {
      * Returns false for a server that never joined, or that was fenced before this node ever saw it
      * running. The absence of such a server is no evidence of a network failure.
      */
-    private static boolean isAbsenceSignificant(@Nullable ServerState state, ServerLiveness liveness) {
+    private static boolean isAbsenceSignificant(
+            @Nullable ServerState state, ServerLiveness liveness) {
         return (state != null && ServerState.asLive(state).isPresent())
                 || (state instanceof ServerState.Registered && liveness.wasEverUp());
     }

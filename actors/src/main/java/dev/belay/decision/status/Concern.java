@@ -10,8 +10,9 @@ import java.util.Optional;
 /**
  * A problem in the cluster, as shown to operators. There is one concern per root cause, not per
  * symptom.
+ *
  * @param id an identifier such as {@code server/alpha}, which stays the same while the problem
- * lasts
+ *     lasts
  * @param explanation the cause and what Belay is doing about it, in full sentences
  * @param remedy what the operator should do, or empty if no action is needed
  * @param downVms the affected VMs that are or may be down

@@ -117,7 +117,8 @@ public final class FailureForecaster {
     }
 
     private boolean isAffected(Present vmState) {
-        return isOnFailedNode(ReplicaIds.current(vmState)) || isOnFailedNode(ReplicaIds.secondary(vmState));
+        return isOnFailedNode(ReplicaIds.current(vmState))
+                || isOnFailedNode(ReplicaIds.secondary(vmState));
     }
 
     private boolean isOnFailedNode(Optional<ReplicaId> replicaId) {
@@ -266,7 +267,8 @@ public final class FailureForecaster {
                                                 ? StartOrder.BOOT_TIME.toMillis()
                                                 : 0)),
                 VmExplanation.of(next, simulatedView)
-                        + placementNotes(vmState.spec(), finalServer, restarts && waitsForDependencies));
+                        + placementNotes(
+                                vmState.spec(), finalServer, restarts && waitsForDependencies));
     }
 
     private String placementNotes(
@@ -300,11 +302,18 @@ public final class FailureForecaster {
                             .withVmBootingOn(placing.name(), target.name());
         }
         if (next instanceof Starting starting) {
-            next = applyInput(next, new VmInput.ReplicaStarted(starting.replicaId(), "", List.of()));
+            next =
+                    applyInput(
+                            next, new VmInput.ReplicaStarted(starting.replicaId(), "", List.of()));
         }
         if (next instanceof GoingSolo goingSolo) {
-            simulatedView = simulatedView.withVmMigratedTo(goingSolo.winner().vm(), goingSolo.winner().server());
-            next = applyInput(next, new VmInput.SoloDone(goingSolo.winner(), goingSolo.loser(), List.of()));
+            simulatedView =
+                    simulatedView.withVmMigratedTo(
+                            goingSolo.winner().vm(), goingSolo.winner().server());
+            next =
+                    applyInput(
+                            next,
+                            new VmInput.SoloDone(goingSolo.winner(), goingSolo.loser(), List.of()));
         }
         // Skip the delay before the VM looks for a new secondary.
         return next instanceof Running running && running.vm().needsSecondServer()
@@ -314,7 +323,8 @@ public final class FailureForecaster {
 
     private VmState applyInput(VmState state, VmInput input) {
         var next = state;
-        if (VmStateMachine.decide(state, new VmDecisionContext(now, "what if", simulatedView), input)
+        if (VmStateMachine.decide(
+                        state, new VmDecisionContext(now, "what if", simulatedView), input)
                 instanceof Accepted<VmEvent, ?>(var events, var _)) {
             for (var event : events) {
                 next = VmEventHandler.apply(next, event);

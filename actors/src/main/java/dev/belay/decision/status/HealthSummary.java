@@ -9,9 +9,10 @@ import java.util.Map;
 
 /**
  * The overall health of the cluster.
+ *
  * @param health {@code HEALTHY} if all VMs are running and protected and nothing needs attention,
- * {@code FAILED} if any VM is down, {@code UNKNOWN} if the reporting node may be isolated, and
- * otherwise {@code DEGRADED}
+ *     {@code FAILED} if any VM is down, {@code UNKNOWN} if the reporting node may be isolated, and
+ *     otherwise {@code DEGRADED}
  * @param summary a one-line description for users
  * @param scope the number of VMs and servers, as text
  * @param concerns the individual problems and notices to show to the operator
@@ -37,7 +38,8 @@ public record HealthSummary(
                         .filter(vm -> vm.getValue().isDown())
                         .map(Map.Entry::getKey)
                         .toList();
-        long activeCount = conditions.values().stream().filter(VmCondition::shouldBeRunning).count();
+        long activeCount =
+                conditions.values().stream().filter(VmCondition::shouldBeRunning).count();
         var stoppingVms =
                 conditions.keySet().stream()
                         .filter(vm -> conditions.get(vm) == VmCondition.STOPPING)

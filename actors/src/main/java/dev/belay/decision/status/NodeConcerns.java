@@ -75,7 +75,8 @@ final class NodeConcerns {
                                 : "Witness %s is not responding",
                         "Restart the witness or fix its network connection.",
                         currentView ->
-                                currentView.withQuorum(currentView.quorum().withResponding(name, true)));
+                                currentView.withQuorum(
+                                        currentView.quorum().withResponding(name, true)));
             }
             return;
         }
@@ -143,7 +144,9 @@ final class NodeConcerns {
     }
 
     private ClusterView withServerChanged(ClusterView view, UnaryOperator<ServerView> change) {
-        return view.server(node.name()).map(server -> view.withServer(change.apply(server))).orElse(view);
+        return view.server(node.name())
+                .map(server -> view.withServer(change.apply(server)))
+                .orElse(view);
     }
 
     private void addStatusCause(

@@ -10,12 +10,13 @@ import java.util.Map;
 
 /**
  * The whole cluster as the local node sees it, for status reports.
+ *
  * @param view includes the quorum status and capacity shortages
  * @param isCurrent whether the local node is in sync with the cluster. If not, this record holds
- * the last known state.
+ *     the last known state.
  * @param failingBackups the plans whose latest backup failed or is overdue
  * @param notices problems that do not affect a VM, such as a failing alert channel or an expiring
- * certificate
+ *     certificate
  */
 public record ObservedCluster(
         ClusterView view,

@@ -12,13 +12,14 @@ import java.util.Optional;
 
 /**
  * A cluster node's entry in a status report.
+ *
  * @param isServer false for a witness
  * @param state the server's state in the cluster log
  * @param explanation describes the status in full sentences
  * @param cutOffFrom the peers that a partial network failure separates from this node, in one or
- * both directions
+ *     both directions
  * @param clockOffset how far the node's clock is ahead (negative if behind), or empty if that is
- * negligible
+ *     negligible
  * @param fenceAgentProblem why the node's fence agent is unusable, or empty if no problem is known
  * @param failedDrill the node's latest drill (failover test), if its result needs attention
  */
@@ -70,7 +71,10 @@ public record ObservedNode(
     }
 
     public List<Component> unhealthyComponents() {
-        return ServerState.asLive(state).map(ServerState.Live::components).orElse(List.of()).stream()
+        return ServerState.asLive(state)
+                .map(ServerState.Live::components)
+                .orElse(List.of())
+                .stream()
                 .filter(Component::isUnhealthy)
                 .toList();
     }

@@ -46,7 +46,8 @@ public final class RebalancePlanner {
         var candidates =
                 vms.stream()
                         .filter(state ->
-                                state instanceof VmState.Running || state instanceof VmState.Lockstep)
+                                state instanceof VmState.Running
+                                        || state instanceof VmState.Lockstep)
                         .filter(state ->
                                 state.vm().migrationTarget().isEmpty()
                                         && VmExplanation.protection(state, view)
@@ -70,7 +71,11 @@ public final class RebalancePlanner {
                 || migrations.stream().anyMatch(migration -> migration.vm().equals(spec.name()))) {
             return;
         }
-        var from = ReplicaIds.current(state).map(ReplicaId::server).flatMap(view::server).orElseThrow();
+        var from =
+                ReplicaIds.current(state)
+                        .map(ReplicaId::server)
+                        .flatMap(view::server)
+                        .orElseThrow();
         for (var to : ServerEligibility.rankServers(spec, view).toList()) {
             var reason = migrationReason(spec, from, to, balanceMemory);
             if (reason.isPresent()
@@ -138,7 +143,8 @@ public final class RebalancePlanner {
                         .filter(state ->
                                 ReplicaIds.current(state)
                                         .filter(replicaId ->
-                                                hasBetterServer(state.spec(), replicaId.server(), view))
+                                                hasBetterServer(
+                                                        state.spec(), replicaId.server(), view))
                                         .isPresent())
                         .map(state -> state.name())
                         .toList();

@@ -29,6 +29,7 @@ import java.util.stream.Stream;
 /**
  * A problem in the cluster. The operator sees it as a {@link Concern}, which also lists the
  * affected VMs.
+ *
  * @param subject identifies the problem among those of its kind
  * @param simulateFix returns the cluster view as it would be without the problem
  * @param lostServer the unavailable server, if that is the problem
@@ -48,6 +49,7 @@ record RootCause(
     /**
      * Returns the VMs that would benefit if this problem were fixed. A quorum problem ({@code
      * VOTES}) affects every given VM.
+     *
      * @param vms the VMs that are down or unprotected
      */
     List<Present> affectedVms(List<Present> vms, ClusterView view) {
@@ -56,7 +58,9 @@ record RootCause(
         return vms.stream()
                 .filter(state ->
                         kind == Kind.VOTES
-                                || lostServer.filter(server -> hasReplicaOn(state, server)).isPresent()
+                                || lostServer
+                                        .filter(server -> hasReplicaOn(state, server))
+                                        .isPresent()
                                 || (fixChangesView && wouldImprove(state, fixedView)))
                 .toList();
     }
@@ -73,7 +77,8 @@ record RootCause(
     }
 
     private static boolean hasReplicaOn(Present state, ServerName server) {
-        return Stream.concat(ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
+        return Stream.concat(
+                        ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
                 .map(ReplicaId::server)
                 .anyMatch(server::equals);
     }
@@ -101,7 +106,8 @@ record RootCause(
                                         && (state instanceof VmState.BackingOff
                                                 || (state instanceof Waiting && isStuck(state))))
                         .limit(MAX_EXPLAINED_VMS)
-                        .map(state -> " VM %s: %s".formatted(state.name(), VmExplanation.of(state, view)))
+                        .map(state ->
+                                " VM %s: %s".formatted(state.name(), VmExplanation.of(state, view)))
                         .collect(joining());
         return new Concern(
                 kind.name().toLowerCase(Locale.ROOT) + "/" + subject,

@@ -29,8 +29,7 @@ public record ValidityPeriod(Instant start, Instant end) {
      */
     public Optional<Concern> tokenExpiryConcern(String name, Instant now) {
         boolean needsAttention =
-                end.isAfter(start.plus(SHORT_LIFETIME))
-                        && now.isBefore(end.plus(WARNING_PERIOD));
+                end.isAfter(start.plus(SHORT_LIFETIME)) && now.isBefore(end.plus(WARNING_PERIOD));
         return concern(
                 "token/" + name,
                 "API token " + name,

@@ -62,7 +62,9 @@ final class VmConcerns {
                 firstState.vm().problem().map(Vm.Problem::since),
                 "%s %s %s"
                         .formatted(
-                                Phrases.joinNames(names), Phrases.isOrAre(names), describe(condition)),
+                                Phrases.joinNames(names),
+                                Phrases.isOrAre(names),
+                                describe(condition)),
                 explanation,
                 urgency == Urgency.NONE
                         ? ""
@@ -120,7 +122,9 @@ final class VmConcerns {
         return switch (state) {
             case Waiting waiting -> waiting.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
             case BackingOff _ ->
-                    vm.consecutiveFailures() > VmRecovery.MAX_FAILURES_PER_SERVER ? Urgency.NOW : Urgency.NONE;
+                    vm.consecutiveFailures() > VmRecovery.MAX_FAILURES_PER_SERVER
+                            ? Urgency.NOW
+                            : Urgency.NONE;
             case Placing _,
                     Starting _,
                     Stopping _,
@@ -132,7 +136,8 @@ final class VmConcerns {
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
             // The user chose a local disk, which pins the VM to its server. The lack of protection
             // is intended.
-            case Running _ when vm.spec().isPinnedByLocalDisk() && vm.problem().isEmpty() -> Urgency.NONE;
+            case Running _ when vm.spec().isPinnedByLocalDisk() && vm.problem().isEmpty() ->
+                    Urgency.NONE;
             case Running _
                     when vm.needsSecondServer() && vm.pairingAttempts().refusals().isEmpty() ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;

@@ -1,7 +1,7 @@
 package dev.belay.model.spec;
 
-import dev.belay.model.WireName;
 import dev.belay.model.VmName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
 
@@ -28,6 +28,9 @@ public record CloudInit(
      */
     public CloudInit withDefaultInstanceId(VmName originalName) {
         return new CloudInit(
-                hostname, sshKeys, userData, instanceId.or(() -> Optional.of(originalName.value())));
+                hostname,
+                sshKeys,
+                userData,
+                instanceId.or(() -> Optional.of(originalName.value())));
     }
 }

@@ -4,19 +4,21 @@ import java.util.Optional;
 
 /**
  * The specification of a VM's disk.
+ *
  * @param name unique within the VM; consists of letters, digits and '-'
  * @param path the absolute path of the disk file (SHARED, LOCAL) or of the optional base image
- * (EPHEMERAL, MIRRORED). A base image may also be a reference to an image in the cluster's image
- * store
+ *     (EPHEMERAL, MIRRORED). A base image may also be a reference to an image in the cluster's
+ *     image store
  * @param format the format of the file at {@code path}: {@code raw} or {@code qcow2}. It may be
- * empty in a request until a server has inspected the file, and cannot change once the VM exists
+ *     empty in a request until a server has inspected the file, and cannot change once the VM
+ *     exists
  * @param sizeMiB the minimum size of an EPHEMERAL or MIRRORED disk, or 0 for the size of the image
- * or file
+ *     or file
  * @param readOnly whether writes are forbidden, so that several VMs can share the disk; SHARED and
- * LOCAL only
+ *     LOCAL only
  * @param fastPath whether QEMU opens the local file itself, bypassing the storage daemon
  * @param preallocate if true, TRIM frees no space, and each copy of a MIRRORED disk reserves its
- * full size
+ *     full size
  */
 public record DiskSpec(
         String name,

@@ -1,12 +1,13 @@
 package dev.belay.model.spec;
 
-import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * Constraints and preferences for choosing a VM's server.
+ *
  * @param only the allowed servers; if empty, all servers are allowed
  * @param prefer the servers to choose first
  * @param avoid the servers to choose last

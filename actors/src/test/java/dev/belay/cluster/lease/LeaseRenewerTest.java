@@ -77,7 +77,9 @@ class LeaseRenewerTest {
             int requests = requestCount.get();
             long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
             assertThat((long) requests)
-                    .as("requests in %d ms, renewing every 50 ms and retrying every 100 ms", elapsedMillis)
+                    .as(
+                            "requests in %d ms, renewing every 50 ms and retrying every 100 ms",
+                            elapsedMillis)
                     .isLessThanOrEqualTo(elapsedMillis / 50 + elapsedMillis / 100 + 4);
             assertThat(renewer.heldIncarnation()).isEqualTo(INCARNATION);
         }

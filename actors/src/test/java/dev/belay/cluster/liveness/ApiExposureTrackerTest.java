@@ -46,7 +46,8 @@ class ApiExposureTrackerTest {
     }
 
     /** Polls repeatedly, because a single poll may time out on a busy machine. */
-    private static void awaitBravoApiOpenToAll(ApiExposureTracker tracker, Optional<Boolean> expected) {
+    private static void awaitBravoApiOpenToAll(
+            ApiExposureTracker tracker, Optional<Boolean> expected) {
         await().atMost(Duration.ofSeconds(60))
                 .until(
                         () -> {

@@ -24,7 +24,9 @@ class MissingLeaseDetectorTest {
             assertThat(detector.hasTimedOut(ALPHA, atSecond(second))).isFalse();
         }
         assertThat(detector.hasTimedOut(ALPHA, atSecond(16))).isTrue();
-        assertThat(detector.hasTimedOut(BRAVO, atSecond(16))).as("bravo briefly held a lease").isFalse();
+        assertThat(detector.hasTimedOut(BRAVO, atSecond(16)))
+                .as("bravo briefly held a lease")
+                .isFalse();
         assertThat(detector.hasTimedOut(BRAVO, atSecond(24))).isTrue();
     }
 

@@ -64,7 +64,8 @@ class PeerPollerTest {
         var retry = await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO);
         try (var peer = LivenessPort.open("127.0.0.1", 0, () -> status, new DisarmCountdown())) {
             var poller = new Poller(peer.port(), eviction);
-            retry.until(() -> poller.pollWithReply(peer, "valid") && poller.pollWithReply(peer, "invalid"));
+            retry.until(() ->
+                    poller.pollWithReply(peer, "valid") && poller.pollWithReply(peer, "invalid"));
             assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfInvalid);
 
             retry.until(() -> poller.pollWithReply(peer, "valid"));

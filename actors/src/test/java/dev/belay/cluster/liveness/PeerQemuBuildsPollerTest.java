@@ -94,7 +94,9 @@ class PeerQemuBuildsPollerTest {
 
             bravoLivenessPort.close();
             poller.poll(BRAVO);
-            assertThat(poller.isUsableOnAllPeers("11.2.0-c")).as("the last report is kept").isFalse();
+            assertThat(poller.isUsableOnAllPeers("11.2.0-c"))
+                    .as("the last report is kept")
+                    .isFalse();
             directory.update(List.of(ALPHA));
             assertThat(poller.isUsableOnAllPeers("11.2.0-c")).as("bravo was removed").isTrue();
         }
@@ -112,7 +114,8 @@ class PeerQemuBuildsPollerTest {
                         new DisarmCountdown())) {
             var poller =
                     new PeerQemuBuildsPoller(
-                            new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO)), bravoLivenessPort.port());
+                            new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO)),
+                            bravoLivenessPort.port());
             bravoLivenessPort.setQemuBuilds(QemuBuilds.NONE);
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {

@@ -28,7 +28,11 @@ class VersionUpgradeTimerTest {
     @Test
     void delayStartsWhenAllNodesSupportNewVersion() {
         var allNewBuilds = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
-        var timer = updateAtMinute(updateAtMinute(VersionUpgradeTimer.NOT_STARTED, allNewBuilds, 1), allNewBuilds, 9);
+        var timer =
+                updateAtMinute(
+                        updateAtMinute(VersionUpgradeTimer.NOT_STARTED, allNewBuilds, 1),
+                        allNewBuilds,
+                        9);
 
         assertThat(isDueAtMinute(timer, 10)).isFalse();
         assertThat(isDueAtMinute(timer, 11)).isTrue();
@@ -42,7 +46,8 @@ class VersionUpgradeTimerTest {
             var timer =
                     updateAtMinute(
                             updateAtMinute(
-                                    updateAtMinute(VersionUpgradeTimer.NOT_STARTED, allNewBuilds, 1),
+                                    updateAtMinute(
+                                            VersionUpgradeTimer.NOT_STARTED, allNewBuilds, 1),
                                     notAllNewBuilds,
                                     5),
                             allNewBuilds,

@@ -137,7 +137,10 @@ class AlertTrackerTest {
         for (int round = 0; round < 3; round++) {
             for (var observer : List.of(node, otherNode)) {
                 observer.runFor(
-                        Duration.ofSeconds(16), observer == node, SERVER_LOST, concernWithStartTime);
+                        Duration.ofSeconds(16),
+                        observer == node,
+                        SERVER_LOST,
+                        concernWithStartTime);
                 observer.runFor(Duration.ofSeconds(3), true, SERVER_LOST, concernWithStartTime);
                 observer.runFor(Duration.ofSeconds(16), true);
             }
@@ -156,8 +159,7 @@ class AlertTrackerTest {
     @Test
     void alertsAgainWhenConcernIdChanges() {
         var node = new SimulatedNode();
-        node.runFor(
-                Duration.ofMinutes(30), true, concern("vm/a", Urgency.NOW, Optional.of(START)));
+        node.runFor(Duration.ofMinutes(30), true, concern("vm/a", Urgency.NOW, Optional.of(START)));
 
         node.runFor(Duration.ofMinutes(1), true, concern("vm/b", Urgency.NOW, Optional.of(START)));
 

@@ -20,9 +20,11 @@ import org.junit.jupiter.api.Test;
 
 class BackupPlanStateMachineTest {
     private static final VmName WEB = new VmName("web");
+
     /** Runs at 02:30 and keeps 7 backups. */
     private static final DailySchedule NIGHTLY =
             new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
+
     private static final Instant PLAN_CREATED_AT = inBerlin("2027-03-26T15:00");
 
     private BackupPlans state = BackupPlans.EMPTY;
@@ -47,7 +49,8 @@ class BackupPlanStateMachineTest {
     private Decision<BackupPlanEvent, Void> recordAttempt(Instant at, boolean succeeded) {
         var directory = Optional.of("/backup/web").filter(_ -> succeeded);
         return submit(
-                at, new RecordAttempt(WEB, PLAN_CREATED_AT, new BackupAttempt(at, at, directory, "")));
+                at,
+                new RecordAttempt(WEB, PLAN_CREATED_AT, new BackupAttempt(at, at, directory, "")));
     }
 
     private BackupPlan webPlan() {
@@ -89,9 +92,11 @@ class BackupPlanStateMachineTest {
     void retriesWithBackoffButNoLaterThanScheduledTime() {
         recordAttempt(PLAN_CREATED_AT, false);
         assertThat(webPlan().needsAttention(PLAN_CREATED_AT)).isTrue();
-        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(inBerlin("2027-03-26T15:05"));
+        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT))
+                .isEqualTo(inBerlin("2027-03-26T15:05"));
         recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
-        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(inBerlin("2027-03-26T15:15"));
+        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT))
+                .isEqualTo(inBerlin("2027-03-26T15:15"));
         for (int retry = 0; retry < 6; retry++) {
             recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
         }
@@ -114,7 +119,10 @@ class BackupPlanStateMachineTest {
     void ignoresDuplicateAndStaleInputs() {
         recordAttempt(PLAN_CREATED_AT, false);
         assertThat(recordAttempt(PLAN_CREATED_AT, false)).isInstanceOf(Ignored.class);
-        assertThat(submit(PLAN_CREATED_AT.plusSeconds(1), new PlanBackups(WEB, Optional.of(NIGHTLY))))
+        assertThat(
+                        submit(
+                                PLAN_CREATED_AT.plusSeconds(1),
+                                new PlanBackups(WEB, Optional.of(NIGHTLY))))
                 .isInstanceOf(Ignored.class);
         submit(
                 PLAN_CREATED_AT.plusSeconds(1),

@@ -34,7 +34,8 @@ class CompleteDiskCopiesTest {
     @Test
     void prefersSecondaryCopy() {
         assertThat(CompleteDiskCopies.of(new VmState.Lockstep(VM, PRIMARY, SECONDARY)))
-                .containsExactly(new BackupJob.DisksInUse(SECONDARY), new BackupJob.DisksInUse(PRIMARY));
+                .containsExactly(
+                        new BackupJob.DisksInUse(SECONDARY), new BackupJob.DisksInUse(PRIMARY));
         assertThat(CompleteDiskCopies.of(new VmState.Running(VM, PRIMARY)))
                 .containsExactly(new BackupJob.DisksInUse(PRIMARY));
     }

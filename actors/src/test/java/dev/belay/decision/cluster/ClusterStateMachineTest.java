@@ -8,8 +8,8 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Samples;
-import dev.belay.decision.cluster.ClusterState.FailoverEnabled;
 import dev.belay.decision.cluster.ClusterState.FailoverDisabled;
+import dev.belay.decision.cluster.ClusterState.FailoverEnabled;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 import java.util.List;
@@ -48,7 +48,8 @@ class ClusterStateMachineTest {
     @Test
     void rearmsWhenDisarmPeriodExpires() {
         submit(DISARM);
-        assertThat(state).isEqualTo(new FailoverDisabled(1, Samples.DISARM_PERIOD, Optional.empty()));
+        assertThat(state)
+                .isEqualTo(new FailoverDisabled(1, Samples.DISARM_PERIOD, Optional.empty()));
         assertThat(ClusterStateMachine.pendingActions(state))
                 .isEqualTo(List.of(new ClusterAction.ScheduleRearm(1, Samples.DISARM_PERIOD)));
 
@@ -141,7 +142,9 @@ class ClusterStateMachineTest {
         assertThat(
                         ClusterStateMachine.apply(
                                 disarmed, new ClusterEvent.LeaseTermsSet(NOW, LONGER_LEASE_TERMS)))
-                .isEqualTo(new FailoverDisabled(1, Samples.DISARM_PERIOD, Optional.of(LONGER_LEASE_TERMS)));
+                .isEqualTo(
+                        new FailoverDisabled(
+                                1, Samples.DISARM_PERIOD, Optional.of(LONGER_LEASE_TERMS)));
     }
 
     @Test
@@ -158,7 +161,8 @@ class ClusterStateMachineTest {
         assertThat(ClusterStateMachine.leaseTermsMismatch(LONGER_LEASE_TERMS, LONGER_LEASE_TERMS))
                 .isEmpty();
         assertThat(
-                        ClusterStateMachine.leaseTermsMismatch(LONGER_LEASE_TERMS, Samples.LEASE_TERMS)
+                        ClusterStateMachine.leaseTermsMismatch(
+                                        LONGER_LEASE_TERMS, Samples.LEASE_TERMS)
                                 .orElseThrow())
                 .contains(
                         "node has belay.lease { duration = 3000 ms",

@@ -1,12 +1,12 @@
 package dev.belay.decision.drill;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
 import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
@@ -43,7 +43,8 @@ class DrillTest {
 
     private static final Present LOCKSTEP_VM_AFTER_TAKEOVER =
             new Running(
-                    LOCKSTEP_VM.vm(), new ReplicaId(LOCKSTEP_VM.vm().spec().name(), EPOCH_8, GAMMA, INCARNATION_1));
+                    LOCKSTEP_VM.vm(),
+                    new ReplicaId(LOCKSTEP_VM.vm().spec().name(), EPOCH_8, GAMMA, INCARNATION_1));
 
     private static final ObservedClusterBuilder FAILED_OVER_CLUSTER =
             new ObservedClusterBuilder()

@@ -87,7 +87,8 @@ class MembershipStateMachineTest {
         join("bravo", false);
         join("witness", true);
 
-        assertThat(submit(new MembershipInput.Remove(serverName("alpha"), Optional.empty()))).isEmpty();
+        assertThat(submit(new MembershipInput.Remove(serverName("alpha"), Optional.empty())))
+                .isEmpty();
 
         assertThat(voterIds()).containsExactly("bravo.2");
         assertThat(submit(new MembershipInput.Remove(serverName("bravo"), Optional.empty())))
@@ -190,7 +191,12 @@ class MembershipStateMachineTest {
     private Optional<String> tryJoin(String tokenHash, String name, String address) {
         return submit(
                 new MembershipInput.Join(
-                        tokenHash, serverName(name), false, address, Optional.empty(), Optional.empty()));
+                        tokenHash,
+                        serverName(name),
+                        false,
+                        address,
+                        Optional.empty(),
+                        Optional.empty()));
     }
 
     private List<String> voterIds() {

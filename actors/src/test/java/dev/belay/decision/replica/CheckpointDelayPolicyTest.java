@@ -25,7 +25,8 @@ class CheckpointDelayPolicyTest {
     }
 
     private static Duration nextDelay(Duration delay, long pauseMillis) {
-        return CheckpointDelayPolicy.nextDelay(delay, sample(10, 0, pauseMillis), PREFERRED_DELAY, BOUNDS);
+        return CheckpointDelayPolicy.nextDelay(
+                delay, sample(10, 0, pauseMillis), PREFERRED_DELAY, BOUNDS);
     }
 
     /**
@@ -81,16 +82,22 @@ class CheckpointDelayPolicyTest {
     @Test
     void ignoresSampleWithTooFewCheckpoints() {
         var smallSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE - 1, 0, 900);
-        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, smallSample, PREFERRED_DELAY, BOUNDS))
+        assertThat(
+                        CheckpointDelayPolicy.nextDelay(
+                                PREFERRED_DELAY, smallSample, PREFERRED_DELAY, BOUNDS))
                 .isEqualTo(PREFERRED_DELAY);
         var sufficientSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE, 0, 900);
-        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, sufficientSample, PREFERRED_DELAY, BOUNDS))
+        assertThat(
+                        CheckpointDelayPolicy.nextDelay(
+                                PREFERRED_DELAY, sufficientSample, PREFERRED_DELAY, BOUNDS))
                 .isNotEqualTo(PREFERRED_DELAY);
     }
 
     @Test
     void ignoresSampleWhenMostCheckpointsWereOnDemand() {
-        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, sample(10, 6, 350), PREFERRED_DELAY, BOUNDS))
+        assertThat(
+                        CheckpointDelayPolicy.nextDelay(
+                                PREFERRED_DELAY, sample(10, 6, 350), PREFERRED_DELAY, BOUNDS))
                 .isEqualTo(PREFERRED_DELAY);
     }
 
@@ -113,7 +120,9 @@ class CheckpointDelayPolicyTest {
             assertThatIllegalArgumentException().isThrownBy(() -> new Bounds(shortest, oneSecond));
         }
         var fixedBounds = new Bounds(oneSecond, oneSecond);
-        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, sample(10, 0, 50), PREFERRED_DELAY, fixedBounds))
+        assertThat(
+                        CheckpointDelayPolicy.nextDelay(
+                                PREFERRED_DELAY, sample(10, 0, 50), PREFERRED_DELAY, fixedBounds))
                 .isEqualTo(oneSecond);
     }
 }

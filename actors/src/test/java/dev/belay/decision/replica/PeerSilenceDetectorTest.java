@@ -46,8 +46,12 @@ class PeerSilenceDetectorTest {
 
     @Test
     void reportsSilenceAgainAfterPeerRecovered() {
-        var afterReport = checkRepeatedly(PeerSilenceDetector.startingAt(atMillis(0)), 100, 2000).updatedDetector();
-        assertThat(checkRepeatedly(afterReport.onHeartbeat(atMillis(800)), 800, 3000).becameSilent())
+        var afterReport =
+                checkRepeatedly(PeerSilenceDetector.startingAt(atMillis(0)), 100, 2000)
+                        .updatedDetector();
+        assertThat(
+                        checkRepeatedly(afterReport.onHeartbeat(atMillis(800)), 800, 3000)
+                                .becameSilent())
                 .isTrue();
     }
 

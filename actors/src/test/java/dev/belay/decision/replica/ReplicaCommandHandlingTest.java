@@ -53,8 +53,10 @@ import org.junit.jupiter.api.Test;
 class ReplicaCommandHandlingTest {
     private static final ReplicaId OLDER_REPLICA = replicaIdWithEpoch(EPOCH_6);
     private static final ReplicaId NEWER_REPLICA = replicaIdWithEpoch(EPOCH_8);
-    private static final ReplicaId REMOTE_PRIMARY = new ReplicaId(WEB, EPOCH_6, GAMMA, INCARNATION_1);
-    private static final ReplicaId OLDER_PEER = new ReplicaId(WEB, EPOCH_6, BETA_REPLICA.server(), INCARNATION_1);
+    private static final ReplicaId REMOTE_PRIMARY =
+            new ReplicaId(WEB, EPOCH_6, GAMMA, INCARNATION_1);
+    private static final ReplicaId OLDER_PEER =
+            new ReplicaId(WEB, EPOCH_6, BETA_REPLICA.server(), INCARNATION_1);
     private static final ReplicaId NEWER_PEER =
             new ReplicaId(WEB, EPOCH_8.next(), BETA_REPLICA.server(), INCARNATION_1);
     private static final VmInput.ReplicaStartFailed START_FAILED_REPORT =
@@ -198,8 +200,7 @@ class ReplicaCommandHandlingTest {
         @Test
         void raisesEpochFloorWhileOlderEpochIsBeingCleanedUp() {
             var stopNewer =
-                    new ReplicaInput.CommandReceived(
-                            new VmAction.StopReplica(NEWER_REPLICA, true));
+                    new ReplicaInput.CommandReceived(new VmAction.StopReplica(NEWER_REPLICA, true));
             assertThat(decide(cleaningUp(true), stopNewer))
                     .isEqualTo(
                             Transition.of(
@@ -249,8 +250,7 @@ class ReplicaCommandHandlingTest {
             var died = new ReplicaInput.Exited(ALPHA_REPLICA, Cause.DIED, "signal 9");
             assertThat(decide(RUNNING, died))
                     .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
-            assertIgnored(
-                    RUNNING, new ReplicaInput.Exited(OLDER_REPLICA, Cause.DIED, "signal 9"));
+            assertIgnored(RUNNING, new ReplicaInput.Exited(OLDER_REPLICA, Cause.DIED, "signal 9"));
             var earlyExit = new ReplicaInput.StartedAndExited(ALPHA_REPLICA, "signal 9");
             assertThat(decide(STARTING, earlyExit))
                     .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));

@@ -62,7 +62,8 @@ class ReplicaStateMachineTest {
     private static final ReplicaId NEWER_REPLICA =
             new ReplicaId(WEB, EPOCH_8, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
 
-    private static final ReplicaId REMOTE_PRIMARY = new ReplicaId(WEB, EPOCH_6, GAMMA, INCARNATION_1);
+    private static final ReplicaId REMOTE_PRIMARY =
+            new ReplicaId(WEB, EPOCH_6, GAMMA, INCARNATION_1);
 
     private static final Epoch EPOCH_9 = EPOCH_8.next();
     private static final VmInput.ReplicaStartFailed START_FAILED_REPORT =
@@ -125,7 +126,8 @@ class ReplicaStateMachineTest {
 
     @Test
     void reportsFailedStartOnlyAfterCleanup() {
-        var starting = applyInputs(stateOf(EPOCH_6, new Absent()), startCommand(ALPHA_REPLICA)).state();
+        var starting =
+                applyInputs(stateOf(EPOCH_6, new Absent()), startCommand(ALPHA_REPLICA)).state();
         var failed =
                 applyInputs(
                         starting,
@@ -151,7 +153,10 @@ class ReplicaStateMachineTest {
                         stateOf(EPOCH_6, new Absent()),
                         new ReplicaContext(false, false, Optional.empty()),
                         startCommand(ALPHA_REPLICA));
-        assertThat(transition.commands()).hasSize(2).first().isEqualTo(new PersistEpochFloor(EPOCH_7));
+        assertThat(transition.commands())
+                .hasSize(2)
+                .first()
+                .isEqualTo(new PersistEpochFloor(EPOCH_7));
         assertThat(applyInputs(transition.state(), startCommand(ALPHA_REPLICA)).commands())
                 .singleElement()
                 .isInstanceOfSatisfying(
@@ -188,7 +193,8 @@ class ReplicaStateMachineTest {
                         new ReplicaInput.CommandReceived(
                                 new VmAction.StopReplica(ALPHA_REPLICA, true)));
         assertThat(stopping.commands())
-                .containsExactly(new PersistEpochFloor(EPOCH_7), new Terminate(ALPHA_REPLICA, true));
+                .containsExactly(
+                        new PersistEpochFloor(EPOCH_7), new Terminate(ALPHA_REPLICA, true));
         var done = applyInputs(stopping.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
         assertThat(applyInputs(done.state(), startCommand(ALPHA_REPLICA)).commands())
                 .isEqualTo(done.commands())
@@ -276,8 +282,7 @@ class ReplicaStateMachineTest {
                                 NEWER_REPLICA, REMOTE_PRIMARY, PAIR_ADDRESS));
         assertThat(ready.commands())
                 .containsExactly(
-                        new NotifyEntity(
-                                new VmInput.SecondaryReady(NEWER_REPLICA, PAIR_ADDRESS)));
+                        new NotifyEntity(new VmInput.SecondaryReady(NEWER_REPLICA, PAIR_ADDRESS)));
         assertThat(applyInputs(ready.state(), prepare).commands()).isEqualTo(ready.commands());
         assertThat(applyInputs(ReplicaState.of(WEB, EPOCH_8), prepare).commands())
                 .singleElement()
@@ -315,7 +320,8 @@ class ReplicaStateMachineTest {
     void doesNotConfirmLockstepWithUnrelatedPrimary() {
         var otherPrimary =
                 new ReplicaId(WEB, EPOCH_9, REMOTE_PRIMARY.server(), REMOTE_PRIMARY.incarnation());
-        for (var state : List.of(unpairedState(), stateOf(EPOCH_7, runningAsSecondary(Optional.empty())))) {
+        for (var state :
+                List.of(unpairedState(), stateOf(EPOCH_7, runningAsSecondary(Optional.empty())))) {
             for (var input :
                     List.of(
                             new ReplicaInput.CommandReceived(
@@ -379,10 +385,13 @@ class ReplicaStateMachineTest {
     @Test
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
         var syncFailed =
-                new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU is not responding", false);
+                new ReplicaInput.SyncFailed(
+                        ALPHA_REPLICA, BETA_REPLICA, "QEMU is not responding", false);
         var stuck = applyInputs(unpairedState(), syncCommand(BETA_REPLICA), syncFailed);
         var peerLostReport =
-                new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU is not responding"));
+                new NotifyEntity(
+                        new VmInput.PeerLost(
+                                ALPHA_REPLICA, BETA_REPLICA, "QEMU is not responding"));
         assertThat(stuck.commands()).containsExactly(peerLostReport);
         var queried =
                 applyInputs(
@@ -430,7 +439,8 @@ class ReplicaStateMachineTest {
 
     @Test
     void staleGoSoloCommandDoesNotDissolveNewPair() {
-        var newSecondary = new ReplicaId(WEB, EPOCH_9, BETA_REPLICA.server(), BETA_REPLICA.incarnation());
+        var newSecondary =
+                new ReplicaId(WEB, EPOCH_9, BETA_REPLICA.server(), BETA_REPLICA.incarnation());
         var transition =
                 applyInputs(
                         unpairedState(),
@@ -575,7 +585,8 @@ class ReplicaStateMachineTest {
         for (var replicaId : List.of(OLDER_REPLICA, ALPHA_REPLICA, NEWER_REPLICA)) {
             for (boolean flag : List.of(true, false)) {
                 inputs.add(
-                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(replicaId, flag)));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.StopReplica(replicaId, flag)));
                 inputs.add(new ReplicaInput.Discovered(replicaId, flag, "found"));
                 inputs.add(new ReplicaInput.StartFailed(replicaId, "test failure", flag, !flag));
             }
@@ -601,7 +612,8 @@ class ReplicaStateMachineTest {
                 inputs.add(new ReplicaInput.SyncFailed(replicaId, peer, "test failure", false));
                 inputs.add(new ReplicaInput.CommandReceived(new VmAction.GoSolo(replicaId, peer)));
                 inputs.add(
-                        new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(replicaId, peer)));
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.BorrowDisks(replicaId, peer)));
                 inputs.add(
                         new ReplicaInput.CommandReceived(
                                 new VmAction.ForceCheckpoint(replicaId, peer, true)));

@@ -58,10 +58,13 @@ class ComponentStateMachineTest {
     void reportsOverheatingOnlyWhenSustained() {
         submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
         submitReadings(
-                Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.OVERHEATED_POLLS_THRESHOLD - 1);
+                Kind.TEMPERATURE,
+                Health.FAILED,
+                ComponentStateMachine.OVERHEATED_POLLS_THRESHOLD - 1);
         assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
         submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
-        submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.OVERHEATED_POLLS_THRESHOLD);
+        submitReadings(
+                Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.OVERHEATED_POLLS_THRESHOLD);
         assertThat(reportedHealth()).isEqualTo(Health.FAILED);
     }
 

@@ -38,12 +38,13 @@ import org.junit.jupiter.params.provider.MethodSource;
  * HoldLease(NONE)} stops lease renewal.
  *
  * <p>The boolean arguments are:
+ *
  * <ul>
- * <li>Joining, Join and Persist: {@code cleanedUp}
- * <li>CleanUp: {@code fenced}
- * <li>CleaningUp and FinalCleanup: {@code inProgress}
- * <li>KillAllReplicas: {@code isNewToCluster}
- * <li>Reattaching: {@code cleanedUp} and {@code rebooted}
+ *   <li>Joining, Join and Persist: {@code cleanedUp}
+ *   <li>CleanUp: {@code fenced}
+ *   <li>CleaningUp and FinalCleanup: {@code inProgress}
+ *   <li>KillAllReplicas: {@code isNewToCluster}
+ *   <li>Reattaching: {@code cleanedUp} and {@code rebooted}
  * </ul>
  */
 class IncarnationStateMachineTest {
@@ -54,20 +55,32 @@ class IncarnationStateMachineTest {
 
     @Test
     void persistsAdmissionBeforeRequestingLease() {
-        assertThat(decide(new Joining(INCARNATION_1, true), new IncarnationInput.Admitted(INCARNATION_2)))
+        assertThat(
+                        decide(
+                                new Joining(INCARNATION_1, true),
+                                new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(
-                        Transition.of(new Serving(INCARNATION_2), new Persist(INCARNATION_2, false), new HoldLease(INCARNATION_2)));
+                        Transition.of(
+                                new Serving(INCARNATION_2),
+                                new Persist(INCARNATION_2, false),
+                                new HoldLease(INCARNATION_2)));
     }
 
     @Test
     void cleansUpFencedIncarnationBeforeRejoining() {
-        var cleaning = decide(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_2, true));
+        var cleaning =
+                decide(
+                        new Serving(INCARNATION_2),
+                        new IncarnationInput.CleanUp(INCARNATION_2, true));
         assertThat(cleaning.commands())
-                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+                .containsExactly(
+                        new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
         assertThat(decide(cleaning.state(), new IncarnationInput.CleanupCompleted()))
                 .isEqualTo(
                         Transition.of(
-                                new Joining(INCARNATION_2, true), new Persist(INCARNATION_2, true), new Join(INCARNATION_2, true)));
+                                new Joining(INCARNATION_2, true),
+                                new Persist(INCARNATION_2, true),
+                                new Join(INCARNATION_2, true)));
     }
 
     /**
@@ -75,7 +88,8 @@ class IncarnationStateMachineTest {
      */
     @Test
     void newServerSetsExistingDisksAside() {
-        for (var state : List.of(new Joining(Incarnation.NONE, false), new Joining(INCARNATION_2, true))) {
+        for (var state :
+                List.of(new Joining(Incarnation.NONE, false), new Joining(INCARNATION_2, true))) {
             var cleaning = decide(state, new IncarnationInput.CleanUp(Incarnation.NONE, true));
             assertThat(cleaning.commands()).contains(new KillAllReplicas(Incarnation.NONE, true));
             var failed = decide(cleaning.state(), new IncarnationInput.CleanupFailed());
@@ -105,7 +119,10 @@ class IncarnationStateMachineTest {
 
     @Test
     void ignoresLateAdmissionOfCleanedUpIncarnation() {
-        var joining = decide(new Reattaching(INCARNATION_2, true, false), new IncarnationInput.Reattached());
+        var joining =
+                decide(
+                        new Reattaching(INCARNATION_2, true, false),
+                        new IncarnationInput.Reattached());
         assertThat(joining.commands()).containsExactly(new Join(INCARNATION_2, true));
         assertThat(decide(joining.state(), new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(Transition.of(joining.state()));
@@ -113,7 +130,10 @@ class IncarnationStateMachineTest {
 
     @Test
     void ignoresLateAdmissionFromBeforeReboot() {
-        var cleaning = decide(new Reattaching(INCARNATION_2, false, true), new IncarnationInput.Reattached());
+        var cleaning =
+                decide(
+                        new Reattaching(INCARNATION_2, false, true),
+                        new IncarnationInput.Reattached());
         assertThat(cleaning.commands()).contains(new KillAllReplicas(INCARNATION_2));
         assertThat(decide(cleaning.state(), new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(Transition.of(cleaning.state()));
@@ -132,7 +152,10 @@ class IncarnationStateMachineTest {
 
     @Test
     void retriesFailedCleanupOnNextTick() {
-        var failed = decide(new CleaningUp(INCARNATION_2, INCARNATION_2, true), new IncarnationInput.CleanupFailed());
+        var failed =
+                decide(
+                        new CleaningUp(INCARNATION_2, INCARNATION_2, true),
+                        new IncarnationInput.CleanupFailed());
         assertThat(failed.commands()).isEmpty();
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
                 .contains(new KillAllReplicas(INCARNATION_2));
@@ -153,8 +176,13 @@ class IncarnationStateMachineTest {
 
     @Test
     void rejoinsWhenLeaseIsRefused() {
-        assertThat(decide(new Serving(INCARNATION_2), new IncarnationInput.LeaseRefused(INCARNATION_2)))
-                .isEqualTo(Transition.of(new Joining(INCARNATION_2, false), new Join(INCARNATION_2, false)));
+        assertThat(
+                        decide(
+                                new Serving(INCARNATION_2),
+                                new IncarnationInput.LeaseRefused(INCARNATION_2)))
+                .isEqualTo(
+                        Transition.of(
+                                new Joining(INCARNATION_2, false), new Join(INCARNATION_2, false)));
     }
 
     @Test
@@ -163,7 +191,11 @@ class IncarnationStateMachineTest {
             assertThat(decide(state, new IncarnationInput.LeaseRefused(INCARNATION_1)))
                     .isEqualTo(Transition.of(state));
         }
-        assertThat(decide(new Joining(INCARNATION_2, false), new IncarnationInput.LeaseRefused(INCARNATION_2)).commands())
+        assertThat(
+                        decide(
+                                        new Joining(INCARNATION_2, false),
+                                        new IncarnationInput.LeaseRefused(INCARNATION_2))
+                                .commands())
                 .containsExactly(new Join(INCARNATION_2, false));
     }
 
@@ -173,14 +205,21 @@ class IncarnationStateMachineTest {
             assertThat(
                             decide(
                                             new Joining(INCARNATION_2, false),
-                                            new IncarnationInput.CleanUp(
-                                                    upTo, true))
+                                            new IncarnationInput.CleanUp(upTo, true))
                                     .state())
                     .isEqualTo(new CleaningUp(INCARNATION_2, upTo, true));
         }
-        assertThat(decide(new Joining(INCARNATION_1, true), new IncarnationInput.CleanUp(INCARNATION_2, true)).state())
+        assertThat(
+                        decide(
+                                        new Joining(INCARNATION_1, true),
+                                        new IncarnationInput.CleanUp(INCARNATION_2, true))
+                                .state())
                 .isEqualTo(new CleaningUp(INCARNATION_1, INCARNATION_2, true));
-        assertThat(decide(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_3, false)).state())
+        assertThat(
+                        decide(
+                                        new Serving(INCARNATION_2),
+                                        new IncarnationInput.CleanUp(INCARNATION_3, false))
+                                .state())
                 .isEqualTo(new CleaningUp(INCARNATION_2, INCARNATION_3, true));
     }
 
@@ -190,10 +229,16 @@ class IncarnationStateMachineTest {
      */
     @Test
     void ignoresStaleCleanupCommand() {
-        assertIgnored(new Joining(INCARNATION_2, false), new IncarnationInput.CleanUp(INCARNATION_1, true));
-        assertIgnored(new Joining(INCARNATION_2, true), new IncarnationInput.CleanUp(INCARNATION_2, true));
-        assertIgnored(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_1, true));
-        assertIgnored(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_2, false));
+        assertIgnored(
+                new Joining(INCARNATION_2, false),
+                new IncarnationInput.CleanUp(INCARNATION_1, true));
+        assertIgnored(
+                new Joining(INCARNATION_2, true),
+                new IncarnationInput.CleanUp(INCARNATION_2, true));
+        assertIgnored(
+                new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_1, true));
+        assertIgnored(
+                new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_2, false));
     }
 
     private static void assertIgnored(IncarnationState state, IncarnationInput input) {
@@ -202,13 +247,19 @@ class IncarnationStateMachineTest {
 
     @Test
     void acceptsVmStartOnlyForCurrentIncarnation() {
-        var start = new VmAction.StartReplica(replicaId(EPOCH_7, ALPHA, INCARNATION_2), SPEC, DiskHistory.NONE);
+        var start =
+                new VmAction.StartReplica(
+                        replicaId(EPOCH_7, ALPHA, INCARNATION_2), SPEC, DiskHistory.NONE);
         for (var state : List.of(new Serving(INCARNATION_2), new Joining(INCARNATION_2, false))) {
             assertThat(IncarnationStateMachine.acceptsCommand(state, start))
                     .as("%s", state)
                     .isTrue();
         }
-        for (var state : List.of(new Serving(INCARNATION_1), new Serving(INCARNATION_3), new Joining(INCARNATION_2, true))) {
+        for (var state :
+                List.of(
+                        new Serving(INCARNATION_1),
+                        new Serving(INCARNATION_3),
+                        new Joining(INCARNATION_2, true))) {
             assertThat(IncarnationStateMachine.acceptsCommand(state, start))
                     .as("%s", state)
                     .isFalse();
@@ -263,7 +314,8 @@ class IncarnationStateMachineTest {
         inputs.add(new IncarnationInput.Tick());
         inputs.add(new IncarnationInput.CleanupCompleted());
         inputs.add(new IncarnationInput.CleanupFailed());
-        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
+        for (var incarnation :
+                List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
             inputs.add(new IncarnationInput.Admitted(incarnation));
             inputs.add(new IncarnationInput.LeaseRefused(incarnation));
             inputs.add(new IncarnationInput.CleanUp(incarnation, true));
@@ -278,7 +330,8 @@ class IncarnationStateMachineTest {
         for (var input : inputs()) {
             ServerSideInvariants.checkIncarnationTransition(state, input, decide(state, input));
         }
-        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
+        for (var incarnation :
+                List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
             var replicaId = replicaId(EPOCH_7, ALPHA, incarnation);
             for (var command :
                     List.of(
@@ -298,12 +351,15 @@ class IncarnationStateMachineTest {
 
         var finalCleanup = decide(leaving.state(), new IncarnationInput.GuestsShutDown());
         assertThat(finalCleanup.commands())
-                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+                .containsExactly(
+                        new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
 
         var signedOff = decide(finalCleanup.state(), new IncarnationInput.CleanupCompleted());
         assertThat(signedOff.commands())
                 .as("the cleanup is persisted before the sign-off")
-                .containsExactly(new Persist(INCARNATION_2, true), new IncarnationCommand.SignOff(INCARNATION_2));
+                .containsExactly(
+                        new Persist(INCARNATION_2, true),
+                        new IncarnationCommand.SignOff(INCARNATION_2));
     }
 
     /**
@@ -323,13 +379,19 @@ class IncarnationStateMachineTest {
 
     @Test
     void completesPendingCleanupBeforeSignOff() {
-        var finalCleanup = decide(new CleaningUp(INCARNATION_1, INCARNATION_2, true), new IncarnationInput.Leave());
+        var finalCleanup =
+                decide(
+                        new CleaningUp(INCARNATION_1, INCARNATION_2, true),
+                        new IncarnationInput.Leave());
         assertThat(finalCleanup)
                 .isEqualTo(Transition.of(new IncarnationState.FinalCleanup(INCARNATION_2, true)));
         var failed = decide(finalCleanup.state(), new IncarnationInput.CleanupFailed());
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
-                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
-        assertThat(decide(new Joining(INCARNATION_2, true), new IncarnationInput.Leave()).commands())
+                .containsExactly(
+                        new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+        assertThat(
+                        decide(new Joining(INCARNATION_2, true), new IncarnationInput.Leave())
+                                .commands())
                 .containsExactly(new IncarnationCommand.SignOff(INCARNATION_2));
     }
 }

@@ -1,13 +1,13 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyServerEvents;
 import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
@@ -116,14 +116,16 @@ class ServerDampingTest {
             submit(new ServerInput.Reserve(WEB, EPOCH_8, MEMORY_MIB));
             assertThat(lastActions)
                     .containsExactly(
-                            new ServerAction.NotifyVm(WEB, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)));
+                            new ServerAction.NotifyVm(
+                                    WEB, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)));
 
             submit(new ServerInput.EndMaintenance());
             submit(new ServerInput.Reserve(new VmName("new"), EPOCH_7, MEMORY_MIB));
             assertThat(lastActions)
                     .containsExactly(
                             new ServerAction.NotifyVm(
-                                    new VmName("new"), new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)));
+                                    new VmName("new"),
+                                    new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)));
         }
 
         @Test
@@ -265,19 +267,22 @@ class ServerDampingTest {
             submit(new ServerInput.Reserve(newVm, EPOCH_7, MEMORY_MIB));
             assertThat(lastActions)
                     .containsExactly(
-                            new ServerAction.NotifyVm(newVm, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)));
+                            new ServerAction.NotifyVm(
+                                    newVm, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)));
 
             submit(new ServerInput.Reserve(WEB, EPOCH_8, MEMORY_MIB));
             assertThat(lastActions)
                     .containsExactly(
-                            new ServerAction.NotifyVm(WEB, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)));
+                            new ServerAction.NotifyVm(
+                                    WEB, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)));
         }
 
         @Test
         void endsAfterCooldown() {
             state = LIVE.withFailures(QUARANTINED);
 
-            assertThat(submit(new ServerInput.CooledDown(INCARNATION_1))).isInstanceOf(Ignored.class);
+            assertThat(submit(new ServerInput.CooledDown(INCARNATION_1)))
+                    .isInstanceOf(Ignored.class);
             submit(new ServerInput.CooledDown(INCARNATION_2));
 
             assertThat(failureHistory()).isEqualTo(new FailureHistory(3, List.of(), false));
@@ -288,7 +293,8 @@ class ServerDampingTest {
             state = LIVE.withFailures(QUARANTINED);
             failAndRejoin(1);
 
-            assertThat(submit(new ServerInput.CooledDown(INCARNATION_2))).isInstanceOf(Ignored.class);
+            assertThat(submit(new ServerInput.CooledDown(INCARNATION_2)))
+                    .isInstanceOf(Ignored.class);
             assertThat(failureHistory().quarantined()).isTrue();
             assertThat(ServerStateMachine.pendingActions(state))
                     .containsExactly(new ServerAction.ScheduleCoolDown(INCARNATION_3));
@@ -400,7 +406,8 @@ class ServerDampingTest {
         @Test
         void isIgnoredWhileFencing() {
             state = FENCING;
-            assertThat(submit(new ServerInput.ConfirmOff(INCARNATION_2, false))).isInstanceOf(Ignored.class);
+            assertThat(submit(new ServerInput.ConfirmOff(INCARNATION_2, false)))
+                    .isInstanceOf(Ignored.class);
         }
 
         @Test

@@ -73,10 +73,14 @@ public final class ServerDecisionInvariants {
                     .isInstanceOfSatisfying(
                             ServerInput.Join.class,
                             join -> {
-                                assertThat(admittedServer.matchesJoin(join.bootId(), join.leaseTerms()))
+                                assertThat(
+                                                admittedServer.matchesJoin(
+                                                        join.bootId(), join.leaseTerms()))
                                         .as("admission %s matches request %s", admittedServer, join)
                                         .isTrue();
-                                assertThat(admittedServer.matchesJoin("boot-other", join.leaseTerms()))
+                                assertThat(
+                                                admittedServer.matchesJoin(
+                                                        "boot-other", join.leaseTerms()))
                                         .isFalse();
                             });
         }

@@ -1,12 +1,12 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.LEASE_TERMS;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.NO_CARRIER;
 import static dev.belay.decision.Samples.OLDER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
@@ -45,7 +45,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 class ServerFencingProofTest {
     private static final ServerInput AGENT_CONFIRMED_OFF =
             new ServerInput.FenceAgentFinished(INCARNATION_2, true, "off");
-    private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(INCARNATION_2, false);
+    private static final ServerInput OPERATOR_CONFIRMED_OFF =
+            new ServerInput.ConfirmOff(INCARNATION_2, false);
 
     private static Fenced fencedBy(FencingProof.Kind kind) {
         return new Fenced(SERVER, new FencingProof(kind, "test proof", NOW), FailureHistory.NONE);
@@ -77,7 +78,9 @@ class ServerFencingProofTest {
             assertThat(decideAccepted(FENCED, AGENT_CONFIRMED_OFF).events())
                     .containsExactly(
                             new ServerEvent.FencingProved(
-                                    NOW, INCARNATION_2, new FencingProof(FencingProof.Kind.AGENT, "off", NOW)));
+                                    NOW,
+                                    INCARNATION_2,
+                                    new FencingProof(FencingProof.Kind.AGENT, "off", NOW)));
         }
 
         @Test
@@ -95,9 +98,16 @@ class ServerFencingProofTest {
 
         @Test
         void ignoresFailedOrStaleFenceAgentResult() {
-            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(INCARNATION_2, false, "no response")))
+            assertThat(
+                            decide(
+                                    FENCED,
+                                    new ServerInput.FenceAgentFinished(
+                                            INCARNATION_2, false, "no response")))
                     .isInstanceOf(Ignored.class);
-            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(INCARNATION_1, true, "off")))
+            assertThat(
+                            decide(
+                                    FENCED,
+                                    new ServerInput.FenceAgentFinished(INCARNATION_1, true, "off")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -112,7 +122,9 @@ class ServerFencingProofTest {
     @ParameterizedTest
     @CsvSource({"AGENT,fence agent", "PERSON,operator"})
     void joinRequestVoidsPowerOffProof(FencingProof.Kind kind, String confirmedBy) {
-        assertThat(decideAccepted(fencedBy(kind), joinRequest("boot-b", INCARNATION_2, false)).events())
+        assertThat(
+                        decideAccepted(fencedBy(kind), joinRequest("boot-b", INCARNATION_2, false))
+                                .events())
                 .singleElement()
                 .isInstanceOfSatisfying(
                         ServerEvent.FencingProofVoided.class,
@@ -129,7 +141,9 @@ class ServerFencingProofTest {
                 .isEqualTo(
                         new Accepted<>(
                                 List.of(),
-                                List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
+                                List.of(
+                                        new ServerAction.RequestCleanup(
+                                                ALPHA, INCARNATION_2, true))));
     }
 
     @Test
@@ -147,7 +161,9 @@ class ServerFencingProofTest {
         assertThat(decideAccepted(FENCING, AGENT_CONFIRMED_OFF).events())
                 .containsExactly(
                         new ServerEvent.FencingProved(
-                                NOW, INCARNATION_2, new FencingProof(FencingProof.Kind.AGENT, "off", NOW)));
+                                NOW,
+                                INCARNATION_2,
+                                new FencingProof(FencingProof.Kind.AGENT, "off", NOW)));
     }
 
     @ParameterizedTest
@@ -185,7 +201,8 @@ class ServerFencingProofTest {
 
             assertThat(decision.events())
                     .containsExactly(new ServerEvent.ComponentsChanged(NOW, List.of(NO_CARRIER)));
-            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), componentsReport)).isTrue();
+            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), componentsReport))
+                    .isTrue();
         }
 
         @Test
@@ -205,13 +222,18 @@ class ServerFencingProofTest {
                             isIgnored(
                                     LIVE,
                                     new ServerInput.MissingPrerequisitesReported(
-                                            INCARNATION_1, prerequisitesReport.missingPrerequisites())))
+                                            INCARNATION_1,
+                                            prerequisitesReport.missingPrerequisites())))
                     .isTrue();
         }
 
         @Test
         void ignoresReportFromAnotherIncarnation() {
-            assertThat(isIgnored(LIVE, new ServerInput.ComponentsReported(INCARNATION_1, componentsReport.components())))
+            assertThat(
+                            isIgnored(
+                                    LIVE,
+                                    new ServerInput.ComponentsReported(
+                                            INCARNATION_1, componentsReport.components())))
                     .isTrue();
         }
 
@@ -251,7 +273,9 @@ class ServerFencingProofTest {
                                     names.get(2),
                                     reservation));
 
-            assertThat(decideAccepted(liveServer, joinRequest("boot-b", INCARNATION_2, false)).actions())
+            assertThat(
+                            decideAccepted(liveServer, joinRequest("boot-b", INCARNATION_2, false))
+                                    .actions())
                     .filteredOn(ServerAction.NotifyVm.class::isInstance)
                     .extracting(action -> ((ServerAction.NotifyVm) action).vm())
                     .containsExactlyElementsOf(names);
@@ -262,7 +286,9 @@ class ServerFencingProofTest {
     void allMemoryCanBeReserved() {
         var emptyServer = ServerStateMachineTest.liveServerWith(Map.of());
 
-        assertThat(decideAccepted(emptyServer, new ServerInput.Reserve(WEB, EPOCH_7, 4096)).events())
+        assertThat(
+                        decideAccepted(emptyServer, new ServerInput.Reserve(WEB, EPOCH_7, 4096))
+                                .events())
                 .containsExactly(new ServerEvent.MemoryReserved(NOW, WEB, EPOCH_7, 4096));
     }
 }

@@ -30,6 +30,7 @@ class ServerLivenessTest {
      */
     private static final Timeouts TIMEOUTS =
             new Timeouts(Duration.ofMillis(300), Duration.ofMillis(2500), Duration.ofSeconds(15));
+
     private static final ServerName ALPHA = new ServerName("alpha");
 
     /** Records observations of a server. All times are in milliseconds. */
@@ -151,7 +152,10 @@ class ServerLivenessTest {
         @Test
         void absenceTimeoutDoesNotShortenRestartGracePeriod() {
             var longRestartTimeouts =
-                    new Timeouts(TIMEOUTS.silenceTimeout(), Duration.ofSeconds(60), TIMEOUTS.absenceTimeout());
+                    new Timeouts(
+                            TIMEOUTS.silenceTimeout(),
+                            Duration.ofSeconds(60),
+                            TIMEOUTS.absenceTimeout());
             var timeline =
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(

@@ -1,13 +1,13 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.EPOCH_6;
 import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -44,6 +44,7 @@ import org.junit.jupiter.api.Test;
 public class ServerStateMachineTest {
     public static final Server SERVER =
             new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+
     /**
      * This wait has no suspicion ID, because the server is already being fenced rather than merely
      * suspected.
@@ -53,10 +54,13 @@ public class ServerStateMachineTest {
                     INCARNATION_2,
                     ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                     Optional.of(Samples.LEASE_TERMS.expiryWait()));
-    public static final Live LIVE = liveServerWith(Map.of(WEB, new Reservation(EPOCH_7, MEMORY_MIB)));
+
+    public static final Live LIVE =
+            liveServerWith(Map.of(WEB, new Reservation(EPOCH_7, MEMORY_MIB)));
     public static final Fencing FENCING =
             new Fencing(SERVER, List.of(WEB), List.of(), Optional.empty(), FailureHistory.NONE);
-    public static final Fenced FENCED = new Fenced(SERVER, Samples.LEASE_EXPIRY_PROOF, FailureHistory.NONE);
+    public static final Fenced FENCED =
+            new Fenced(SERVER, Samples.LEASE_EXPIRY_PROOF, FailureHistory.NONE);
 
     public static Live liveServerWith(Map<VmName, Reservation> reservations) {
         return new Live(
@@ -79,7 +83,8 @@ public class ServerStateMachineTest {
         return new Accepted<>(events, actions);
     }
 
-    static ServerInput.Join joinRequest(String bootId, Incarnation incarnation, boolean isCleanedUp) {
+    static ServerInput.Join joinRequest(
+            String bootId, Incarnation incarnation, boolean isCleanedUp) {
         return joinRequest(bootId, incarnation, isCleanedUp, Samples.LEASE_TERMS);
     }
 
@@ -122,8 +127,12 @@ public class ServerStateMachineTest {
         assertThat(decide(new Unknown(), joinRequest("boot-b", Incarnation.NONE, true)))
                 .isEqualTo(
                         accepted(
-                                List.of(new ServerEvent.ServerAdmitted(NOW, server(INCARNATION_1, "boot-b"))),
-                                List.of(new ServerAction.NotifyAdmitted(server(INCARNATION_1, "boot-b")))));
+                                List.of(
+                                        new ServerEvent.ServerAdmitted(
+                                                NOW, server(INCARNATION_1, "boot-b"))),
+                                List.of(
+                                        new ServerAction.NotifyAdmitted(
+                                                server(INCARNATION_1, "boot-b")))));
     }
 
     @Nested
@@ -138,7 +147,9 @@ public class ServerStateMachineTest {
                 Samples.applyServerEvents(
                         FENCED_BY_AGENT,
                         ((Accepted<ServerEvent, ServerAction>)
-                                        decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, false)))
+                                        decide(
+                                                FENCED_BY_AGENT,
+                                                joinRequest("boot-b", INCARNATION_2, false)))
                                 .events());
 
         /** A join request with an unchanged boot ID shows that the server was never powered off. */
@@ -146,10 +157,13 @@ public class ServerStateMachineTest {
         void joinRequestVoidsProofAndStartsWaitForLeaseExpiry() {
             assertThat(
                             ((Accepted<ServerEvent, ServerAction>)
-                                            decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, false)))
+                                            decide(
+                                                    FENCED_BY_AGENT,
+                                                    joinRequest("boot-b", INCARNATION_2, false)))
                                     .actions())
                     .containsExactly(
-                            AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true));
+                            AWAIT_LEASE_EXPIRY,
+                            new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true));
             assertThat(stateWithVoidedProof).isInstanceOf(Fencing.class);
             assertThat(ServerStateMachine.pendingActions(stateWithVoidedProof))
                     .as("the fence agent is not called again")
@@ -201,7 +215,9 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
+                                    List.of(
+                                            new ServerAction.RequestCleanup(
+                                                    ALPHA, INCARNATION_2, true))));
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
                             decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, true));
@@ -220,13 +236,16 @@ public class ServerStateMachineTest {
                                     List.of(),
                                     List.of(
                                             new ServerAction.NotifyAdmitted(SERVER),
-                                            notifyVm(new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)))));
+                                            notifyVm(
+                                                    new VmInput.Reserved(
+                                                            ALPHA, INCARNATION_2, EPOCH_7)))));
         }
 
         @Test
         void incarnationIsNeverReusedAfterCleanup() {
             var decision =
-                    (Accepted<ServerEvent, ServerAction>) decide(LIVE, joinRequest("boot-b", INCARNATION_2, true));
+                    (Accepted<ServerEvent, ServerAction>)
+                            decide(LIVE, joinRequest("boot-b", INCARNATION_2, true));
 
             assertThat(decision.actions())
                     .contains(new ServerAction.NotifyAdmitted(server(INCARNATION_3, "boot-b")))
@@ -243,7 +262,9 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, false))));
+                                    List.of(
+                                            new ServerAction.RequestCleanup(
+                                                    ALPHA, INCARNATION_2, false))));
         }
 
         /**
@@ -257,7 +278,9 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
+                                    List.of(
+                                            new ServerAction.RequestCleanup(
+                                                    ALPHA, INCARNATION_2, true))));
         }
 
         /**
@@ -271,7 +294,9 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, false))));
+                                    List.of(
+                                            new ServerAction.RequestCleanup(
+                                                    ALPHA, INCARNATION_2, false))));
             nodeState =
                     IncarnationStateMachine.decide(
                                     nodeState, new IncarnationInput.CleanUp(INCARNATION_2, false))
@@ -279,7 +304,8 @@ public class ServerStateMachineTest {
             var afterCleanup =
                     IncarnationStateMachine.decide(
                             nodeState, new IncarnationInput.CleanupCompleted());
-            assertThat(afterCleanup.commands()).contains(new IncarnationCommand.Join(INCARNATION_2, true));
+            assertThat(afterCleanup.commands())
+                    .contains(new IncarnationCommand.Join(INCARNATION_2, true));
 
             assertThat(decide(LIVE, joinRequest("boot-c", INCARNATION_2, true)))
                     .isInstanceOfSatisfying(
@@ -297,7 +323,9 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, false))));
+                                    List.of(
+                                            new ServerAction.RequestCleanup(
+                                                    ALPHA, INCARNATION_2, false))));
         }
 
         @Test
@@ -306,18 +334,22 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(
-                                            new ServerEvent.FencingBegan(NOW, ALPHA, INCARNATION_2, List.of()),
+                                            new ServerEvent.FencingBegan(
+                                                    NOW, ALPHA, INCARNATION_2, List.of()),
                                             new ServerEvent.FailureCounted(NOW, 1)),
                                     List.of(
                                             AWAIT_LEASE_EXPIRY,
                                             new ServerAction.CallFenceAgent(ALPHA, INCARNATION_2),
-                                            notifyVm(new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of())),
+                                            notifyVm(
+                                                    new VmInput.ServerLost(
+                                                            ALPHA, INCARNATION_2, List.of())),
                                             new ServerAction.ScheduleFailureExpiry(1))));
         }
 
         @Test
         void fencesWhenSoleServerOrHalfOfServersAreLost() {
-            for (var lost : List.of(lostInput(INCARNATION_2, 1, 1), lostInput(INCARNATION_2, 2, 4))) {
+            for (var lost :
+                    List.of(lostInput(INCARNATION_2, 1, 1), lostInput(INCARNATION_2, 2, 4))) {
                 assertThat(((Accepted<ServerEvent, ServerAction>) decide(LIVE, lost)).events())
                         .first()
                         .isInstanceOf(ServerEvent.FencingBegan.class);
@@ -327,7 +359,10 @@ public class ServerStateMachineTest {
         @Test
         void suspendsFencingWhenMostServersAreLost() {
             for (var lost :
-                    List.of(lostInput(INCARNATION_2, 2, 2), lostInput(INCARNATION_2, 2, 3), lostInput(INCARNATION_2, 3, 5))) {
+                    List.of(
+                            lostInput(INCARNATION_2, 2, 2),
+                            lostInput(INCARNATION_2, 2, 3),
+                            lostInput(INCARNATION_2, 3, 5))) {
                 assertThat(decide(LIVE, lost))
                         .isEqualTo(
                                 accepted(
@@ -347,7 +382,11 @@ public class ServerStateMachineTest {
 
         @Test
         void refusesReservationLargerThanFreeMemory() {
-            assertThat(decide(LIVE, new ServerInput.Reserve(Samples.spec(WEB).name(), EPOCH_7, 5000)))
+            assertThat(
+                            decide(
+                                    LIVE,
+                                    new ServerInput.Reserve(
+                                            Samples.spec(WEB).name(), EPOCH_7, 5000)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
@@ -367,7 +406,8 @@ public class ServerStateMachineTest {
 
         @Test
         void lateReleaseKeepsNewerReservation() {
-            assertThat(decide(LIVE, new ServerInput.Release(WEB, EPOCH_6))).isInstanceOf(Ignored.class);
+            assertThat(decide(LIVE, new ServerInput.Release(WEB, EPOCH_6)))
+                    .isInstanceOf(Ignored.class);
             assertThat(decide(LIVE, new ServerInput.Release(WEB, EPOCH_7)))
                     .isEqualTo(
                             accepted(List.of(new ServerEvent.MemoryReleased(NOW, WEB)), List.of()));
@@ -377,7 +417,9 @@ public class ServerStateMachineTest {
         void queryAboutEarlierIncarnationReturnsFencingProof() {
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
-                            decide(LIVE, new ServerInput.QueryIncarnationStatus(WEB, INCARNATION_1));
+                            decide(
+                                    LIVE,
+                                    new ServerInput.QueryIncarnationStatus(WEB, INCARNATION_1));
 
             assertThat(decision.events()).isEmpty();
             assertThat(decision.actions())
@@ -436,7 +478,9 @@ public class ServerStateMachineTest {
 
             assertThat(actions)
                     .first()
-                    .isEqualTo(new ServerAction.NotifyAdmitted(SERVER.withLeaseTerms(LONGER_LEASE_TERMS)));
+                    .isEqualTo(
+                            new ServerAction.NotifyAdmitted(
+                                    SERVER.withLeaseTerms(LONGER_LEASE_TERMS)));
             assertLeaseWaitUses(INCARNATION_2, LONGER_LEASE_TERMS);
         }
 
@@ -456,18 +500,24 @@ public class ServerStateMachineTest {
 
         @Test
         void leavesDurationUnsetWhenNoTermsAreRecorded() {
-            state = LIVE.withServer(new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.empty()));
+            state =
+                    LIVE.withServer(
+                            new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.empty()));
             submit(lostInput(INCARNATION_2, 1, 2));
 
             assertThat(actions)
                     .contains(
                             new ServerAction.AwaitLeaseExpiry(
-                                    INCARNATION_2, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID, Optional.empty()));
+                                    INCARNATION_2,
+                                    ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
+                                    Optional.empty()));
         }
 
         @Test
         void recordsMissingTermsOnNextJoin() {
-            state = LIVE.withServer(new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.empty()));
+            state =
+                    LIVE.withServer(
+                            new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.empty()));
             submit(joinRequest("boot-b", INCARNATION_2, false));
 
             assertThat(state).isEqualTo(LIVE);
@@ -490,8 +540,13 @@ public class ServerStateMachineTest {
                                             Optional.empty())))
                     .isEqualTo(
                             accepted(
-                                    List.of(new ServerEvent.FencingProved(NOW, INCARNATION_2, proof)),
-                                    List.of(notifyVm(new VmInput.FenceProved(ALPHA, INCARNATION_2, proof)))));
+                                    List.of(
+                                            new ServerEvent.FencingProved(
+                                                    NOW, INCARNATION_2, proof)),
+                                    List.of(
+                                            notifyVm(
+                                                    new VmInput.FenceProved(
+                                                            ALPHA, INCARNATION_2, proof)))));
         }
 
         @Test
@@ -505,7 +560,10 @@ public class ServerStateMachineTest {
                                             "lease expired",
                                             Optional.empty())))
                     .isInstanceOf(Ignored.class);
-            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(INCARNATION_1, true, "off")))
+            assertThat(
+                            decide(
+                                    FENCING,
+                                    new ServerInput.FenceAgentFinished(INCARNATION_1, true, "off")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -514,7 +572,8 @@ public class ServerStateMachineTest {
             assertThat(
                             decide(
                                     FENCING,
-                                    new ServerInput.FenceAgentFinished(INCARNATION_2, false, "no response")))
+                                    new ServerInput.FenceAgentFinished(
+                                            INCARNATION_2, false, "no response")))
                     .isEqualTo(
                             accepted(
                                     List.of(new ServerEvent.FenceAgentFailed(NOW, "no response")),
@@ -527,7 +586,9 @@ public class ServerStateMachineTest {
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
+                                    List.of(
+                                            new ServerAction.RequestCleanup(
+                                                    ALPHA, INCARNATION_2, true))));
         }
 
         @Test
@@ -557,7 +618,8 @@ public class ServerStateMachineTest {
         @Test
         void admitsNextIncarnationAfterCleanup() {
             var decision =
-                    (Accepted<ServerEvent, ServerAction>) decide(FENCED, joinRequest("boot-b", INCARNATION_2, true));
+                    (Accepted<ServerEvent, ServerAction>)
+                            decide(FENCED, joinRequest("boot-b", INCARNATION_2, true));
 
             assertThat(decision.actions())
                     .containsExactly(
@@ -574,7 +636,9 @@ public class ServerStateMachineTest {
                                     List.of(
                                             notifyVm(
                                                     new VmInput.FenceProved(
-                                                            ALPHA, INCARNATION_2, Samples.LEASE_EXPIRY_PROOF)))));
+                                                            ALPHA,
+                                                            INCARNATION_2,
+                                                            Samples.LEASE_EXPIRY_PROOF)))));
         }
     }
 
@@ -597,7 +661,8 @@ public class ServerStateMachineTest {
                                     .as("a graceful shutdown is not a failure")
                                     .isEqualTo(FailureHistory.NONE);
                         });
-        assertThat(decide(LIVE, new ServerInput.SignedOff(INCARNATION_1))).isInstanceOf(Ignored.class);
+        assertThat(decide(LIVE, new ServerInput.SignedOff(INCARNATION_1)))
+                .isInstanceOf(Ignored.class);
         assertThat(
                         ((Accepted<ServerEvent, ServerAction>)
                                         decide(FENCING, new ServerInput.SignedOff(INCARNATION_2)))

@@ -1,9 +1,9 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.server.ServerStateMachineTest.LIVE;
 import static dev.belay.decision.server.ServerStateMachineTest.SERVER;
@@ -43,9 +43,10 @@ class ServerSuspicionTest {
 
     /**
      * Returns a report that the server is lost.
+     *
      * @param unreachableCount how many of the two servers are unreachable
      * @param onlyUnreachablePairs whether the server hosts only lockstep VMs whose other server is
-     * unreachable too
+     *     unreachable too
      */
     private static ServerInput.Lost lostInput(
             int unreachableCount,
@@ -66,8 +67,9 @@ class ServerSuspicionTest {
 
     /**
      * Returns the input for an expired lease.
+     *
      * @param recheck the result of checking the server again after the wait, or empty if the server
-     * is no longer lost
+     *     is no longer lost
      */
     private static ServerInput.LeaseExpired leaseExpired(
             long suspicionId, Optional<ServerInput.Lost> recheck) {
@@ -112,13 +114,15 @@ class ServerSuspicionTest {
         var recovered = (Live) stateAfter(SUSPECT, new ServerInput.Responded(INCARNATION_2));
         assertThat(recovered.withFailures(LIVE.failures())).isEqualTo(LIVE);
         assertThat(recovered.failures().recent()).hasSize(1);
-        assertThat(decide(SUSPECT, new ServerInput.Responded(INCARNATION_1))).isInstanceOf(Ignored.class);
+        assertThat(decide(SUSPECT, new ServerInput.Responded(INCARNATION_1)))
+                .isInstanceOf(Ignored.class);
     }
 
     /** The join request may have been delayed, and the server may have failed since sending it. */
     @Test
     void joinDoesNotEndSuspicion() {
-        assertThat(decide(SUSPECT, joinRequest("boot-b", INCARNATION_2, false))).isInstanceOf(Ignored.class);
+        assertThat(decide(SUSPECT, joinRequest("boot-b", INCARNATION_2, false)))
+                .isInstanceOf(Ignored.class);
     }
 
     @Test
@@ -132,7 +136,8 @@ class ServerSuspicionTest {
                 .isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "lease expired", NOW));
         assertThat(actionsFor(SUSPECT, leaseExpired(7, recheck)))
                 .containsSubsequence(
-                        new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(ALPHA, INCARNATION_2, EVIDENCE)),
+                        new ServerAction.NotifyVm(
+                                WEB, new VmInput.ServerLost(ALPHA, INCARNATION_2, EVIDENCE)),
                         new ServerAction.NotifyVm(
                                 WEB, new VmInput.FenceProved(ALPHA, INCARNATION_2, fenced.proof())))
                 .noneMatch(action -> action instanceof ServerAction.AwaitLeaseExpiry)
@@ -183,7 +188,8 @@ class ServerSuspicionTest {
                 .asString()
                 .contains("ReservationRefused");
         assertThat(stateAfter(SUSPECT, new ServerInput.Release(WEB, new Epoch(9))))
-                .isEqualTo(new Suspect(ServerStateMachineTest.liveServerWith(Map.of()), 7, EVIDENCE));
+                .isEqualTo(
+                        new Suspect(ServerStateMachineTest.liveServerWith(Map.of()), 7, EVIDENCE));
     }
 
     @Test

@@ -202,7 +202,8 @@ class StartQueueTest {
                         starting.isEmpty() || (!notYetQueued.isEmpty() && random.nextBoolean())
                                 ? queue.enqueue(notYetQueued.removeFirst(), now)
                                 : queue.finish(
-                                        starting.remove(random.nextInt(starting.size())).replicaId(),
+                                        starting.remove(random.nextInt(starting.size()))
+                                                .replicaId(),
                                         now);
                 queue = transition.state();
                 starting.addAll(transition.commands());

@@ -32,6 +32,7 @@ class UplinkFailoverStateMachineTest {
     private UplinkFailoverState state = new Direct();
     private List<UplinkFailoverCommand> commands = List.of();
     private List<ServerName> otherServers = List.of(BRAVO, CHARLIE);
+
     /**
      * Each poll offers a new tunnel ID, so a tunnel's ID is the number of the poll that requested
      * it.

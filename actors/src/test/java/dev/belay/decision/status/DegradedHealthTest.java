@@ -67,7 +67,10 @@ class DegradedHealthTest {
                                         LOCKSTEP_STATE
                                                 .vm()
                                                 .withIntent(
-                                                        LOCKSTEP_STATE.vm().intent().withSpec(spec)),
+                                                        LOCKSTEP_STATE
+                                                                .vm()
+                                                                .intent()
+                                                                .withSpec(spec)),
                                         LOCKSTEP_STATE.primary(),
                                         LOCKSTEP_STATE.secondary()))
                         .build());

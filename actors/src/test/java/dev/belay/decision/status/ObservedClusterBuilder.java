@@ -1,13 +1,13 @@
 package dev.belay.decision.status;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.QEMU;
 
 import dev.belay.decision.Samples;
@@ -104,7 +104,8 @@ public final class ObservedClusterBuilder {
                         .withGrantedEpoch(EPOCH_8)
                         .withGuestRunRecorded()
                         .withUpToDateDisksOn(server, secondaryServer);
-        return new Lockstep(vm, replicaId(spec, EPOCH_7, server), replicaId(spec, EPOCH_8, secondaryServer));
+        return new Lockstep(
+                vm, replicaId(spec, EPOCH_7, server), replicaId(spec, EPOCH_8, secondaryServer));
     }
 
     private static ReplicaId replicaId(VmSpec spec, Epoch epoch, ServerName server) {
@@ -154,7 +155,8 @@ public final class ObservedClusterBuilder {
                 .forEach(vmState ->
                         reservations.put(
                                 vmState.vm().spec().name(),
-                                new Reservation(vmState.vm().epoch(), vmState.vm().spec().memoryMiB())));
+                                new Reservation(
+                                        vmState.vm().epoch(), vmState.vm().spec().memoryMiB())));
         return fencedServers.contains(name)
                 ? new Fenced(server, LEASE_EXPIRY_PROOF, FailureHistory.NONE)
                 : new Live(server, reservations, FailureHistory.NONE, Optional.empty());

@@ -1,12 +1,12 @@
 package dev.belay.decision.status;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -68,7 +68,8 @@ class PlacementRulesTest {
                 : state;
     }
 
-    private static ClusterView viewWithDbOnAlpha(Incarnation alphaIncarnation, boolean isDbBooting) {
+    private static ClusterView viewWithDbOnAlpha(
+            Incarnation alphaIncarnation, boolean isDbBooting) {
         return StartOrder.withRelatedVms(
                 new ClusterView(
                         List.of(
@@ -105,13 +106,18 @@ class PlacementRulesTest {
     void vmWaitsUntilDependencyHasBootedOrWaitTimesOut() {
         var waiting = new VmState.Waiting(vmRequestedToRun(APP_DEPENDING_ON_DB), List.of());
 
-        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, true), new VmInput.Tick())).isEqualTo(waiting);
+        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, true), new VmInput.Tick()))
+                .isEqualTo(waiting);
         assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_2, false), new VmInput.Tick()))
                 .as("the dependency's server has rebooted")
                 .isEqualTo(waiting);
         assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, false), new VmInput.Tick()))
                 .isInstanceOf(VmState.Placing.class);
-        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, true), new VmInput.PriorityWaitElapsed(EPOCH_7)))
+        assertThat(
+                        stateAfter(
+                                waiting,
+                                viewWithDbOnAlpha(INCARNATION_1, true),
+                                new VmInput.PriorityWaitElapsed(EPOCH_7)))
                 .isInstanceOf(VmState.Placing.class);
     }
 
@@ -135,7 +141,8 @@ class PlacementRulesTest {
     void lowerPriorityVmCannotTakeMemoryNeededByWaitingVm() {
         var claim =
                 VmPriority.memoryClaim(
-                        new VmState.Waiting(vmRequestedToRun(APP_DEPENDING_ON_DB.withPriority(9)), List.of()),
+                        new VmState.Waiting(
+                                vmRequestedToRun(APP_DEPENDING_ON_DB.withPriority(9)), List.of()),
                         Optional.empty());
         var view =
                 new ClusterView(
@@ -155,7 +162,8 @@ class PlacementRulesTest {
     void forecastMentionsWaitForDependency() {
         var forecasts =
                 new ObservedClusterBuilder()
-                        .withVms(runningOn(ALPHA, APP_DEPENDING_ON_DB), runningOn(ALPHA, spec("db")))
+                        .withVms(
+                                runningOn(ALPHA, APP_DEPENDING_ON_DB), runningOn(ALPHA, spec("db")))
                         .forecastLossOf(ALPHA)
                         .vmForecasts();
 
@@ -173,7 +181,8 @@ class PlacementRulesTest {
         assertThat(StartOrder.findCycle(web, Stream.of(APP_DEPENDING_ON_DB, spec("db")))).isEmpty();
         assertThat(
                         StartOrder.findCycle(
-                                spec("db").withStartAfter(List.of(web.name())), Stream.of(APP_DEPENDING_ON_DB, web)))
+                                spec("db").withStartAfter(List.of(web.name())),
+                                Stream.of(APP_DEPENDING_ON_DB, web)))
                 .contains(List.of(DB, web.name(), APP_DEPENDING_ON_DB.name(), DB));
     }
 

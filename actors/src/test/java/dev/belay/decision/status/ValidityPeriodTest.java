@@ -17,18 +17,22 @@ class ValidityPeriodTest {
         var validForMonth = new ValidityPeriod(day(0), day(30));
         assertThat(validForMonth.tokenExpiryConcern("p", day(22))).isEmpty();
         assertThat(
-                        validForMonth.tokenExpiryConcern("p", day(23))
+                        validForMonth
+                                .tokenExpiryConcern("p", day(23))
                                 .filter(Concern::needsAttention)
                                 .map(Concern::title))
                 .contains("API token p expires soon");
         assertThat(
-                        validForMonth.tokenExpiryConcern("p", day(31))
+                        validForMonth
+                                .tokenExpiryConcern("p", day(31))
                                 .filter(Concern::needsAttention)
                                 .map(Concern::title))
                 .contains("API token p has expired");
         var validForYear = new ValidityPeriod(day(0), day(365));
-        assertThat(validForYear.certificateExpiryConcern(new ServerName("alpha"), "", day(350))).isEmpty();
-        assertThat(validForYear.certificateExpiryConcern(new ServerName("alpha"), "", day(351))).isPresent();
+        assertThat(validForYear.certificateExpiryConcern(new ServerName("alpha"), "", day(350)))
+                .isEmpty();
+        assertThat(validForYear.certificateExpiryConcern(new ServerName("alpha"), "", day(351)))
+                .isPresent();
     }
 
     @Test

@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 class RestartRulesTest {
     @Test
     void refusesUpdateWhileFailoverIsDisarmed() {
-        assertThat(RestartRules.checkNotDisarmed(true).orElseThrow().remedy()).contains("belay arm");
+        assertThat(RestartRules.checkNotDisarmed(true).orElseThrow().remedy())
+                .contains("belay arm");
         assertThat(RestartRules.checkNotDisarmed(false)).isEmpty();
     }
 

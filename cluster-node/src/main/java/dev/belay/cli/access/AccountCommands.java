@@ -136,14 +136,17 @@ public final class AccountCommands {
         /** Returns the node's URL, omitting the scheme if it is HTTPS. */
         private static String shortAddress(JsonNode invitation) {
             var apiUrl = URI.create(invitation.path("api").asText());
-            return "https".equals(apiUrl.getScheme()) ? apiUrl.getRawAuthority() : apiUrl.toString();
+            return "https".equals(apiUrl.getScheme())
+                    ? apiUrl.getRawAuthority()
+                    : apiUrl.toString();
         }
 
         @Command(description = "List users and their login sessions.")
         int list() {
             return connection.run(session -> {
                 var response = session.client().get("/users");
-                var loginInfo = session.isJsonOutput() ? response : session.client().get("/session");
+                var loginInfo =
+                        session.isJsonOutput() ? response : session.client().get("/session");
                 session.print(
                         response,
                         () -> {
@@ -229,7 +232,8 @@ public final class AccountCommands {
 
     private static int removeAccount(ConnectionOptions connection, String pathPrefix, String name) {
         return connection.run(session -> {
-            var response = session.client().sendWithoutBody("DELETE", pathPrefix + ApiPaths.encode(name));
+            var response =
+                    session.client().sendWithoutBody("DELETE", pathPrefix + ApiPaths.encode(name));
             session.printSummary(response, () -> name + " was removed.");
         });
     }

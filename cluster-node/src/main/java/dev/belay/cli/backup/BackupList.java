@@ -96,7 +96,8 @@ public record BackupList(Session session) {
         var rows = ApiClient.MAPPER.createArrayNode();
         backups.stream()
                 .filter(row -> !onlySnapshots || row.path("snapshot").asBoolean())
-                .filter(row -> includeUnusable || !session.isJsonOutput() || isStoredOnAnyServer(row))
+                .filter(row ->
+                        includeUnusable || !session.isJsonOutput() || isStoredOnAnyServer(row))
                 .forEach(rows::add);
         if (session.isJsonOutput()) {
             session.println(rows.toString());

@@ -53,7 +53,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         try {
             return BackupDirectory.listIn(directory).stream()
                     .filter(backup ->
-                            (backup.looksLikeBackup() || isUnreadable(backup)) && !backup.isUnfinished())
+                            (backup.looksLikeBackup() || isUnreadable(backup))
+                                    && !backup.isUnfinished())
                     .toList();
         } catch (IOException e) {
             throw new CliException(
@@ -153,7 +154,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         var containedBackups = listBackups(root.path());
         // A directory that contains backups is not itself a backup, even if it has a stray vm.json.
         boolean isSingleBackup =
-                root.manifest().isPresent() || (root.looksLikeBackup() && containedBackups.isEmpty());
+                root.manifest().isPresent()
+                        || (root.looksLikeBackup() && containedBackups.isEmpty());
         var backups = isSingleBackup ? List.of(root) : containedBackups;
         if (backups.isEmpty()) {
             throw new CliException(
@@ -165,7 +167,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         for (var backup : backups) {
             var verification = verify(backup);
             results.add(verification.result());
-            jsonResults.addObject()
+            jsonResults
+                    .addObject()
                     .put("folder", backup.path().toString())
                     .put("result", verification.result().name())
                     .set("problems", ApiClient.MAPPER.valueToTree(verification.problems()));

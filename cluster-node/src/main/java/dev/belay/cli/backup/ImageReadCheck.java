@@ -41,7 +41,8 @@ public final class ImageReadCheck {
     /** Reads the whole image by converting it to a target that discards the data. */
     private static boolean isReadable(Path image) throws IOException, InterruptedException {
         // The image is untrusted, so do not follow its reference to a backing file.
-        var sourceOptions = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
+        var sourceOptions =
+                ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
         sourceOptions.putObject("file").put("driver", "file").put("filename", image.toString());
         var command =
                 List.of(

@@ -123,10 +123,11 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * An API response.
+     *
      * @param text the raw body
      * @param body the parsed body, or a {@link MissingNode} if the body is empty or not JSON
      * @param isUpToDate false if the node marked the data as possibly stale, for example because it
-     * has lost contact with the quorum
+     *     has lost contact with the quorum
      */
     public record Response(int status, String text, JsonNode body, boolean isUpToDate) {
         private static Response of(int status, String text, boolean isUpToDate) {
@@ -329,7 +330,8 @@ public final class ApiClient implements AutoCloseable {
      * Returns a builder for a POST that cannot be retried. This method first sends a GET, which
      * moves a responsive node to the front of the list.
      */
-    private HttpRequest.Builder preparePost(String path, Duration timeout) throws InterruptedException {
+    private HttpRequest.Builder preparePost(String path, Duration timeout)
+            throws InterruptedException {
         get("/session");
         var uri = URI.create(url(nodes.getFirst(), path));
         return HttpRequest.newBuilder(
@@ -367,6 +369,7 @@ public final class ApiClient implements AutoCloseable {
     /**
      * Tries the nodes in order until one responds. A GET also moves on after a stale response or a
      * "busy" error. If no node does better, the stale response is preferred.
+     *
      * @param failures collects the nodes that did not respond, with the reason
      * @return the response, or empty if no node responded
      */

@@ -32,7 +32,8 @@ final class StartingNodeDetector {
     static boolean mayBeStartingAt(URI address) {
         return isLoopback(address.getHost())
                 && ProcessHandle.allProcesses()
-                        .filter(process -> isNodeInSameNetworkNamespace(PROC.resolve("" + process.pid())))
+                        .filter(process ->
+                                isNodeInSameNetworkNamespace(PROC.resolve("" + process.pid())))
                         .flatMap(process -> process.info().startInstant().stream())
                         .anyMatch(startedAt ->
                                 startedAt.plus(MAX_STARTUP_TIME).isAfter(Instant.now()));

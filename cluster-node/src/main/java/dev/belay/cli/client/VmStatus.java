@@ -6,11 +6,12 @@ import java.util.Set;
 
 /**
  * A VM's status as reported by the API. Commands poll it while they wait for a change.
+ *
  * @param level the configured protection level
  * @param protection how well the VM is protected now, such as {@code PROTECTED} or {@code DEGRADED}
  * @param primary the server that runs the VM
  * @param epoch the VM's latest instance number, which increases with each start and each new mirror
- * or secondary
+ *     or secondary
  * @param syncPercent the progress of the sync to a second server; negative if no sync is running
  */
 public record VmStatus(

@@ -64,8 +64,7 @@ public final class ClusterCommand extends ApiCommand {
                                     ? ClusterCommand::isFullyUnencrypted
                                     : ClusterCommand::isFullyEncrypted);
             session.printSummary(
-                    response,
-                    () -> describeOutcome(response.body(), disable, start.elapsed()));
+                    response, () -> describeOutcome(response.body(), disable, start.elapsed()));
         });
     }
 
@@ -192,9 +191,12 @@ public final class ClusterCommand extends ApiCommand {
         if (!unreachable.isEmpty()) {
             return disable
                     ? "%s %s down. Traffic stays encrypted until all nodes are back."
-                            .formatted(formatList(unreachable), unreachable.size() == 1 ? "is" : "are")
+                            .formatted(
+                                    formatList(unreachable), unreachable.size() == 1 ? "is" : "are")
                     : "%s %s down. Until all nodes are back, encryption is incomplete and the ports stay open. Run this command again to check."
-                            .formatted(formatList(unreachable), unreachable.size() == 1 ? "is" : "are");
+                            .formatted(
+                                    formatList(unreachable),
+                                    unreachable.size() == 1 ? "is" : "are");
         }
         throw new CliException(
                 "Not all nodes have switched after %s. %s."

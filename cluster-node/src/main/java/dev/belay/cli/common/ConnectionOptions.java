@@ -169,7 +169,10 @@ public final class ConnectionOptions {
     }
 
     private SSLContext sslContext(URI node) {
-        return loginStore.pinnedFingerprint(node).map(ClientTls::pinnedTo).orElseGet(auth::sslContext);
+        return loginStore
+                .pinnedFingerprint(node)
+                .map(ClientTls::pinnedTo)
+                .orElseGet(auth::sslContext);
     }
 
     public void deleteSavedLogin() {

@@ -16,6 +16,7 @@ import java.util.Optional;
 public final class LoginStore {
     /** The name under which existing login files store the session token. */
     private static final String TOKEN_FIELD = "word";
+
     private static final String CERTIFICATE_FIELD = "certificate";
 
     private final Optional<Path> file;

@@ -28,7 +28,10 @@ final class OptionInsertingWriter extends PrintWriter {
     OptionInsertingWriter(PrintWriter out, String connectionOptions, boolean isJsonOutput) {
         super(out);
         var escapedOptions =
-                isJsonOutput ? new String(JsonStringEncoder.getInstance().quoteAsString(connectionOptions)) : connectionOptions;
+                isJsonOutput
+                        ? new String(
+                                JsonStringEncoder.getInstance().quoteAsString(connectionOptions))
+                        : connectionOptions;
         this.replacement = "belay $1" + Matcher.quoteReplacement(escapedOptions);
         this.isJsonOutput = isJsonOutput;
     }

@@ -69,7 +69,8 @@ public final class TextTable {
         }
         int width = maxKeyLength(value);
         return value.properties().stream()
-                .map(property -> padToColumn(property.getKey(), width) + formatValue(property.getValue()))
+                .map(property ->
+                        padToColumn(property.getKey(), width) + formatValue(property.getValue()))
                 .toList();
     }
 

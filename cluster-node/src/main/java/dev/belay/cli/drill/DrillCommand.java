@@ -144,7 +144,8 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
             if (isTracked) {
                 response = latestResponse;
             }
-            if (elapsed.compareTo(TIMEOUT) > 0 || (!isTracked && !session.client().switchToNextNode())) {
+            if (elapsed.compareTo(TIMEOUT) > 0
+                    || (!isTracked && !session.client().switchToNextNode())) {
                 throw new CliException(
                         "The node that started the drill is no longer tracking it.",
                         "The server will rejoin automatically. To see what happened to a VM: belay vm failovers <name>");

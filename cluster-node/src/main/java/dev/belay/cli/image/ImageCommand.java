@@ -121,7 +121,8 @@ public final class ImageCommand extends ApiCommand {
                 Checksum.cumulativeProgress(
                         length,
                         progress -> {
-                            if (progress.percent() > reportedPercent.getAndSet(progress.percent())) {
+                            if (progress.percent()
+                                    > reportedPercent.getAndSet(progress.percent())) {
                                 session.report(
                                         "Uploading %s: %d%% (%s)"
                                                 .formatted(

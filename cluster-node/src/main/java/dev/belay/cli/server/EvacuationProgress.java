@@ -25,7 +25,11 @@ import java.util.StringJoiner;
  * @param restartVms whether the request allows VMs to be restarted on other servers
  */
 public record EvacuationProgress(
-        Session session, String serverPath, String serverName, boolean restartVms, WaitLimit limit) {
+        Session session,
+        String serverPath,
+        String serverName,
+        boolean restartVms,
+        WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration TRANSFER_REPORT_INTERVAL = Duration.ofSeconds(10);
     public static final Set<String> DOWN_STATES =
@@ -69,8 +73,7 @@ public record EvacuationProgress(
             hasSeenMaintenance |= !maintenance.isNull();
             var elapsed = start.elapsed();
             if (reflectsRequest(maintenance)) {
-                statusByVm =
-                        reportChanges(statusByVm, statusOfRemainingVms(maintenance), elapsed);
+                statusByVm = reportChanges(statusByVm, statusOfRemainingVms(maintenance), elapsed);
                 seenVms.addAll(statusByVm.keySet());
                 if (maintenance.path("empty").asBoolean()) {
                     return awaitUnprotectedVmList(response, seenVms);
@@ -178,8 +181,7 @@ public record EvacuationProgress(
         var statusByVm = new LinkedHashMap<String, String>();
         maintenance
                 .path("remaining")
-                .forEach(vm ->
-                        statusByVm.put(vm.path("vm").asText(), vm.path("why").asText()));
+                .forEach(vm -> statusByVm.put(vm.path("vm").asText(), vm.path("why").asText()));
         return statusByVm;
     }
 
@@ -208,8 +210,7 @@ public record EvacuationProgress(
         return current;
     }
 
-    private CliException incompleteEvacuationError(
-            String summary, Map<String, String> statusByVm) {
+    private CliException incompleteEvacuationError(String summary, Map<String, String> statusByVm) {
         var statuses = new StringJoiner("; ");
         statuses.setEmptyValue("the queried node does not show the evacuation yet");
         statusByVm.forEach((vm, status) -> statuses.add(vm + ": " + status));

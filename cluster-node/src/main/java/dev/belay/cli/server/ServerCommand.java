@@ -9,9 +9,9 @@ import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.UsageTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import dev.belay.cli.common.UsageTable;
 import dev.belay.cli.common.WaitLimit;
 import java.util.List;
 import java.util.Optional;
@@ -40,7 +40,8 @@ public final class ServerCommand extends ApiCommand {
             if (!session.isJsonOutput()) {
                 session.client()
                         .getIfExists("/cluster/encryption")
-                        .ifPresent(encryption -> addTrafficColumn(response.body(), encryption.body()));
+                        .ifPresent(
+                                encryption -> addTrafficColumn(response.body(), encryption.body()));
             }
             session.print(
                     response,
@@ -151,8 +152,7 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("POST", "/servers");
             var body = response.body();
-            var joinArguments =
-                    body.path("address").asText() + " " + body.path("token").asText();
+            var joinArguments = body.path("address").asText() + " " + body.path("token").asText();
             session.printSummary(
                     response,
                     () -> "On the new machine, within an hour:  belay join " + joinArguments);
@@ -180,7 +180,9 @@ public final class ServerCommand extends ApiCommand {
             var response = session.client().get(ApiPaths.server(name));
             session.print(
                     response,
-                    () -> TextTable.printFields(session.out(), withComponentsAsFields(response.body())));
+                    () ->
+                            TextTable.printFields(
+                                    session.out(), withComponentsAsFields(response.body())));
         });
     }
 

@@ -44,8 +44,7 @@ public final class AlertCommand extends ApiCommand {
         var error = channel.path("fault").asText();
         // Older Belay versions omit this field.
         var receipt = channel.path("said").asText();
-        var outcome =
-                !error.isEmpty() ? error : receipt.isEmpty() ? "sent" : "sent to " + receipt;
+        var outcome = !error.isEmpty() ? error : receipt.isEmpty() ? "sent" : "sent to " + receipt;
         return channel.path("way").asText() + ": " + outcome;
     }
 }

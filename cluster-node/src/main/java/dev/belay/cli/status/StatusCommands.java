@@ -57,7 +57,10 @@ public final class StatusCommands {
                 printField(out, "Why", concern.path("why").asText());
                 printField(out, "What to do", concern.path("todo").asText());
                 printField(out, "Down", TextTable.joinWithCommas(concern.path("down")));
-                printField(out, "Not protected", TextTable.joinWithCommas(concern.path("unprotected")));
+                printField(
+                        out,
+                        "Not protected",
+                        TextTable.joinWithCommas(concern.path("unprotected")));
             }
         }
 

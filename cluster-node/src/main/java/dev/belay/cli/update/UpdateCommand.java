@@ -95,7 +95,8 @@ public final class UpdateCommand implements Callable<Integer> {
     public Integer call() {
         return connection.run(session -> {
             if (mode.finish) {
-                var response = session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish");
+                var response =
+                        session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish");
                 session.printSummary(
                         response, () -> "The update is final. Nodes can no longer be rolled back.");
             } else if (mode.rollBack) {
@@ -232,7 +233,8 @@ public final class UpdateCommand implements Callable<Integer> {
         if (response.isPresent()) {
             var status = response.get();
             session.printSummary(
-                    status, () -> describeRollout(status.body(), releaseOfThisCli(), Instant.now()));
+                    status,
+                    () -> describeRollout(status.body(), releaseOfThisCli(), Instant.now()));
         }
     }
 
@@ -250,7 +252,8 @@ public final class UpdateCommand implements Callable<Integer> {
     private static List<String> outdatedNodes(JsonNode rollout, String release) {
         return rollout.path("nodes")
                 .valueStream()
-                .filter(node -> !withoutPreReleaseSuffix(node.path("release").asText()).equals(release))
+                .filter(node ->
+                        !withoutPreReleaseSuffix(node.path("release").asText()).equals(release))
                 .map(node -> node.path("name").asText())
                 .toList();
     }

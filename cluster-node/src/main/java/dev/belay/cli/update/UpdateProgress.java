@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Waits for the cluster to recover from a node restart, and reports progress on stderr. Recovery is
  * complete when the node is ready and every VM has regained its protection against server failure.
+ *
  * @param vmsBefore the state of all VMs before the restart, by name
  */
 record UpdateProgress(

@@ -47,7 +47,9 @@ final class AdoptionCommands {
         public Integer call() {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("domain", domain).put("mirror", mirror);
-            (diskSelection.useOriginalDisks ? Optional.of("original") : diskSelection.retainedDiskSet)
+            (diskSelection.useOriginalDisks
+                            ? Optional.of("original")
+                            : diskSelection.retainedDiskSet)
                     .ifPresent(choice -> body.put("disks", choice));
             consumeNameOption().ifPresent(name -> body.put("name", name));
             return run(session ->
@@ -102,8 +104,8 @@ final class AdoptionCommands {
                 session, session.client().openStream("POST", ApiPaths.vm(name) + pathSuffix), name);
     }
 
-    private static void awaitAndPrintResult(Session session, BufferedReader progressLines, String name)
-            throws IOException {
+    private static void awaitAndPrintResult(
+            Session session, BufferedReader progressLines, String name) throws IOException {
         var result = session.followToCompletion(progressLines, name).toJson();
         session.println(
                 session.isJsonOutput()

@@ -57,7 +57,9 @@ final class BackupCleanupOptions {
     private void reportRetainedBackups(Session session, String vmName) throws InterruptedException {
         if (!removeSchedule && hasBackupSchedule(session, vmName)) {
             session.err()
-                    .println("Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never".formatted(vmName));
+                    .println(
+                            "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never"
+                                    .formatted(vmName));
         }
         // A deletion completes only after the VM has stopped, so right after the delete request the
         // VM may be listed either as existing or as deleted.

@@ -27,6 +27,7 @@ final class ConsoleRelay implements WebSocket.Listener {
     /**
      * Relays data, and blocks until either side closes the connection. The input is read on a
      * separate thread.
+     *
      * @return a message for the user if the remote side ended the connection, or "" otherwise
      */
     static String run(

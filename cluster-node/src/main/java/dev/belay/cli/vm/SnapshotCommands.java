@@ -103,7 +103,9 @@ final class SnapshotCommands {
             return run(session -> {
                 var backupList = new BackupList(session);
                 boolean useDeletedVms =
-                        forDeletedVms || (vmName.isPresent() && backupList.isDeletedVmWithBackups(vmName.get()));
+                        forDeletedVms
+                                || (vmName.isPresent()
+                                        && backupList.isDeletedVmWithBackups(vmName.get()));
                 if (snapshotToRemove.isEmpty()) {
                     backupList.print(
                             useDeletedVms

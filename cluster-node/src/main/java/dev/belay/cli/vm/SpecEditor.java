@@ -31,7 +31,8 @@ final class SpecEditor {
         var statusFields = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
         var originalYaml =
                 yamlMapper.writeValueAsString(editableFields(vm))
-                        + yamlMapper.writeValueAsString(statusFields)
+                        + yamlMapper
+                                .writeValueAsString(statusFields)
                                 .replaceFirst("---", "# Status. Leave these fields as they are.");
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), originalYaml);
         // Run the editor through a shell, because $VISUAL and $EDITOR may include arguments.
@@ -68,7 +69,8 @@ final class SpecEditor {
                         recoveryHint);
             }
             var response =
-                    session.client().send("PUT", ApiPaths.vm(vmName), SpecFile.read(file.toString()));
+                    session.client()
+                            .send("PUT", ApiPaths.vm(vmName), SpecFile.read(file.toString()));
             Files.delete(file);
             VmOutput.printWarnings(session, response.body());
             VmOutput.printStatus(session, response);

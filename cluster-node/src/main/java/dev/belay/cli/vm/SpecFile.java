@@ -26,7 +26,8 @@ final class SpecFile {
     @Parameters(
             arity = "0..1",
             paramLabel = "<file>",
-            description = "Same as --file. If you use options such as --memory or --disk, give the VM's name instead")
+            description =
+                    "Same as --file. If you use options such as --memory or --disk, give the VM's name instead")
     void setFromParameter(String value) {
         file = value;
     }

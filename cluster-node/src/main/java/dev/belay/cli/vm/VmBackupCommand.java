@@ -198,7 +198,8 @@ final class VmBackupCommand extends VmSubcommand {
                         + "/backup?to="
                         + ApiPaths.encode(targetDir)
                         + keepCount.map(count -> "&keep=" + count).orElse("")
-                        + series.map(seriesName -> "&series=" + ApiPaths.encode(seriesName)).orElse("")
+                        + series.map(seriesName -> "&series=" + ApiPaths.encode(seriesName))
+                                .orElse("")
                         + (acceptChangedMount ? "&acceptMount=true" : "")
                         + (full ? "&full=true" : "");
         var warningPrefix = "WARNING: Backup of %s: ".formatted(name);
@@ -219,8 +220,7 @@ final class VmBackupCommand extends VmSubcommand {
                         .formatted(name, result.backupDirectory(), result.server()));
         out.flush();
         // Report removals on stderr, because scripts read the new backup's name from stdout.
-        result
-                .removedBackups()
+        result.removedBackups()
                 .forEach(removed -> session.report("Removed the older backup " + removed));
     }
 }

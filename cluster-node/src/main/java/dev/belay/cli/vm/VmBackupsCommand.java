@@ -34,7 +34,8 @@ final class VmBackupsCommand extends VmSubcommand {
         if (vmName.isPresent() || forDeletedVms) {
             return run(session -> {
                 var backupList = new BackupList(session);
-                boolean listsDeletedVms = forDeletedVms || backupList.isDeletedVmWithBackups(vmName.get());
+                boolean listsDeletedVms =
+                        forDeletedVms || backupList.isDeletedVmWithBackups(vmName.get());
                 backupList.print(
                         listsDeletedVms
                                 ? backupList.listForDeletedVms(vmName)

@@ -107,12 +107,16 @@ final class VmChangeCommand extends VmSubcommand {
         if (fromLibvirt) {
             if (name.isEmpty() || specFile.isPresent() || !fields.isEmpty()) {
                 throw new ParameterException(
-                        commandSpec.commandLine(), "--from-libvirt takes a VM name and no other changes.");
+                        commandSpec.commandLine(),
+                        "--from-libvirt takes a VM name and no other changes.");
             }
             return run(session ->
                     AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
         }
-        if (name.isPresent() && specFile.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
+        if (name.isPresent()
+                && specFile.isEmpty()
+                && fields.isEmpty()
+                && SpecEditor.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get()));
         }
         if (specFile.isPresent() == !fields.isEmpty() || (specFile.isEmpty() && name.isEmpty())) {
@@ -121,9 +125,11 @@ final class VmChangeCommand extends VmSubcommand {
                     "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
         }
         return run(session -> {
-            var content = specFile.isPresent() ? SpecFile.read(specFile.get()) : Content.json(fields);
+            var content =
+                    specFile.isPresent() ? SpecFile.read(specFile.get()) : Content.json(fields);
             var path = name.map(ApiPaths::vm).orElse("/vms");
-            var response = session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
+            var response =
+                    session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
             VmOutput.printWarnings(session, response.body());
             VmOutput.printStatus(session, response);
         });

@@ -9,9 +9,9 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.UsageTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import dev.belay.cli.common.UsageTable;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -178,14 +178,16 @@ public final class VmCommand extends ApiCommand {
             if (!response.body().isArray()) {
                 VmOutput.printStatus(
                         session,
-                        awaitDesiredState(response.body(), waitOptions, noStart, session, response));
+                        awaitDesiredState(
+                                response.body(), waitOptions, noStart, session, response));
                 return;
             }
             var results = ApiClient.MAPPER.createArrayNode();
             for (var vm : vms) {
                 var vmResponse =
                         new Response(response.status(), vm.toString(), vm, response.isUpToDate());
-                results.add(awaitDesiredState(vm, waitOptions, noStart, session, vmResponse).body());
+                results.add(
+                        awaitDesiredState(vm, waitOptions, noStart, session, vmResponse).body());
             }
             session.print(
                     new Response(
@@ -339,7 +341,8 @@ public final class VmCommand extends ApiCommand {
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
-            var oldPrimary = session.client().getIfExists(ApiPaths.vm(name)).map(VmCommand::primaryServer);
+            var oldPrimary =
+                    session.client().getIfExists(ApiPaths.vm(name)).map(VmCommand::primaryServer);
             var response =
                     session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
             // Also wait for the primary to change, because a lagging node may still report the
@@ -443,7 +446,9 @@ public final class VmCommand extends ApiCommand {
         return connection.run(session -> {
             var snapshots = backupOptions.snapshotsToRemove(session, name);
             var mirroredVm =
-                    session.client().getIfExists(ApiPaths.vm(name)).filter(VmCommand::hasMirroredDisk);
+                    session.client()
+                            .getIfExists(ApiPaths.vm(name))
+                            .filter(VmCommand::hasMirroredDisk);
             var response =
                     session.client()
                             .sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=" + force);

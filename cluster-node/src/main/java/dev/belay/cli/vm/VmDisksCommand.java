@@ -112,7 +112,9 @@ final class VmDisksCommand extends VmSubcommand {
             throws IOException, InterruptedException {
         if (files.isEmpty()) {
             session.println(
-                    session.isJsonOutput() ? "[]" : "Nothing to remove: no matching file is orphaned.");
+                    session.isJsonOutput()
+                            ? "[]"
+                            : "Nothing to remove: no matching file is orphaned.");
             return;
         }
         if (session.isJsonOutput() && !skipConfirmation) {

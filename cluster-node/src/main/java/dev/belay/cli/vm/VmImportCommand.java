@@ -34,7 +34,9 @@ final class VmImportCommand extends VmSubcommand {
                     "On the queried server: a Hyper-V export directory, or an .xva, .ova, .ovf, .vmx, Proxmox .conf or libvirt .xml file")
     private Path path;
 
-    @Option(names = "--print", description = "Show the resulting VM specification, and copy nothing")
+    @Option(
+            names = "--print",
+            description = "Show the resulting VM specification, and copy nothing")
     private boolean printOnly;
 
     /**

@@ -24,7 +24,10 @@ record VmProgress(Session session, String vmName, WaitLimit limit) {
         var lastExplanation = "";
         var elapsedAtLastReport = Duration.ZERO;
         while (true) {
-            var response = session.client().getIfExists(ApiPaths.vm(vmName)).orElseThrow(this::deletedError);
+            var response =
+                    session.client()
+                            .getIfExists(ApiPaths.vm(vmName))
+                            .orElseThrow(this::deletedError);
             var vm = VmStatus.of(response.body());
             var state = vm.state();
             var explanation = (response.isUpToDate() ? "" : "(not current) ") + vm.explanation();
@@ -55,7 +58,8 @@ record VmProgress(Session session, String vmName, WaitLimit limit) {
                                         seconds,
                                         state,
                                         explanation),
-                        "The request remains in effect. To check progress: belay vm show " + vmName);
+                        "The request remains in effect. To check progress: belay vm show "
+                                + vmName);
             }
             Thread.sleep(POLL_INTERVAL);
         }
@@ -71,6 +75,7 @@ record VmProgress(Session session, String vmName, WaitLimit limit) {
 
     private CliException deletedError() {
         return new CliException(
-                "VM '%s' no longer exists.".formatted(vmName), "To see who deleted it: belay events");
+                "VM '%s' no longer exists.".formatted(vmName),
+                "To see who deleted it: belay events");
     }
 }

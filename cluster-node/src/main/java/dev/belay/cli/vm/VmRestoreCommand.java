@@ -115,7 +115,8 @@ final class VmRestoreCommand extends VmSubcommand {
         }
     }
 
-    private void verifyAndRestore(Session session, BackupDirectory backup, String name, boolean vmExists)
+    private void verifyAndRestore(
+            Session session, BackupDirectory backup, String name, boolean vmExists)
             throws InterruptedException {
         verify(session, backup);
         var spec = buildSpec(session, backup);
@@ -127,7 +128,8 @@ final class VmRestoreCommand extends VmSubcommand {
                 ImageReadCheck.verify(backup, session.err());
             }
             response =
-                    new VmReplacement(session, name).replaceWith(() -> createVm(session, apiPath, spec));
+                    new VmReplacement(session, name)
+                            .replaceWith(() -> createVm(session, apiPath, spec));
         } else {
             response = createVm(session, apiPath, spec);
         }

@@ -79,14 +79,17 @@ final class VmSelection {
         var dependenciesByVm = new LinkedHashMap<String, JsonNode>();
         vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asText(), vm.path("after")));
         var ordered = new ArrayList<String>();
-        List.copyOf(dependenciesByVm.keySet()).forEach(vm -> addAfterDependencies(vm, dependenciesByVm, ordered));
+        List.copyOf(dependenciesByVm.keySet())
+                .forEach(vm -> addAfterDependencies(vm, dependenciesByVm, ordered));
         return ordered;
     }
 
-    private static void addAfterDependencies(String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
+    private static void addAfterDependencies(
+            String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
         var dependencies = unvisited.remove(vm);
         if (dependencies != null) {
-            dependencies.forEach(dependency -> addAfterDependencies(dependency.asText(), unvisited, ordered));
+            dependencies.forEach(
+                    dependency -> addAfterDependencies(dependency.asText(), unvisited, ordered));
             ordered.add(vm);
         }
     }

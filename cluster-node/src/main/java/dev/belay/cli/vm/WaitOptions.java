@@ -52,7 +52,8 @@ final class WaitOptions {
         return awaitState(states, session, vmName, initialResponse);
     }
 
-    Response awaitState(Set<String> states, Session session, String vmName, Response initialResponse)
+    Response awaitState(
+            Set<String> states, Session session, String vmName, Response initialResponse)
             throws InterruptedException {
         return awaitState(states, _ -> true, session, vmName, initialResponse);
     }
@@ -65,7 +66,10 @@ final class WaitOptions {
             Response initialResponse)
             throws InterruptedException {
         return wait
-                ? new VmProgress(session, vmName, new WaitLimit(timeoutSeconds, defaultTimeoutSeconds))
+                ? new VmProgress(
+                                session,
+                                vmName,
+                                new WaitLimit(timeoutSeconds, defaultTimeoutSeconds))
                         .awaitState(states, condition)
                 : initialResponse;
     }

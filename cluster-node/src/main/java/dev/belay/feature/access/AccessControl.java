@@ -53,7 +53,9 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
             // work under any host name. The attached callback lets the handler find out whether the
             // caller is authenticated.
             return request.method().equals(HttpMethods.GET)
-                    ? handler.apply(Reauthentication.attachCheck(request, () -> isAuthenticatedAndSameSite(request)))
+                    ? handler.apply(
+                            Reauthentication.attachCheck(
+                                    request, () -> isAuthenticatedAndSameSite(request)))
                     : crossSiteRefusal(request)
                             .map(problem -> completeWithProblem(request, problem))
                             .orElseGet(() -> handler.apply(request));

@@ -16,7 +16,8 @@ public final class AccessFeature {
     private AccessFeature() {}
 
     public static Feature of(NodeContext node, AccountCache accounts) {
-        node.statusSources().addConcernSource(() -> node.model().tokenExpiryConcerns(Instant.now()));
+        node.statusSources()
+                .addConcernSource(() -> node.model().tokenExpiryConcerns(Instant.now()));
         return new Feature(
                 api -> resources(api, accounts),
                 new PeriodicTask("known-accounts", "record that accounts exist", accounts::refresh),

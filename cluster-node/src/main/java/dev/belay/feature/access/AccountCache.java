@@ -44,13 +44,16 @@ public final class AccountCache implements AccountStore {
 
     /**
      * Creates the cache.
+     *
      * @param startAccountsEntity starts the actor that processes account changes; called once, as
-     * soon as the cluster version supports accounts
+     *     soon as the cluster version supports accounts
      * @param authRequiredListener called on every refresh with whether the API requires
-     * authentication
+     *     authentication
      */
     public AccountCache(
-            NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> authRequiredListener) {
+            NodeContext node,
+            Runnable startAccountsEntity,
+            Consumer<Boolean> authRequiredListener) {
         this.node = node;
         this.startAccountsEntity = startAccountsEntity;
 
@@ -105,7 +108,8 @@ public final class AccountCache implements AccountStore {
      */
     private Reply<Accounts> awaitVisibleLocally(Reply<Accounts> reply) {
         if (reply instanceof Reply.Done<Accounts>(var stored)) {
-            HandlerGroup.pollUntil(CATCH_UP_TIMEOUT, () -> accounts().version() >= stored.version());
+            HandlerGroup.pollUntil(
+                    CATCH_UP_TIMEOUT, () -> accounts().version() >= stored.version());
         }
         return reply;
     }

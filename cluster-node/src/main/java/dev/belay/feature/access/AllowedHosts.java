@@ -30,7 +30,10 @@ final class AllowedHosts {
                         Stream.of(endpoint.address()),
                         nodes.stream()
                                 .flatMap(node ->
-                                        Stream.of(node.name().value(), node.address(), node.apiUrl())))
+                                        Stream.of(
+                                                node.name().value(),
+                                                node.address(),
+                                                node.apiUrl())))
                 .map(AllowedHosts::hostOf)
                 .forEach(names::add);
         readLines(fileSystemRoot.resolve("proc/sys/kernel/hostname"))

@@ -98,7 +98,8 @@ final class Authenticator {
             return Optional.of(Caller.ROOT);
         }
         boolean isLocal = remoteAddress(request).filter(InetAddress::isLoopbackAddress).isPresent();
-        return !currentAccounts.requiresAuthentication() && (isLocal || sharedTokenAuth.isDisabled())
+        return !currentAccounts.requiresAuthentication()
+                        && (isLocal || sharedTokenAuth.isDisabled())
                 ? Optional.of(
                         accountsLoaded.getAsBoolean() ? Caller.ANONYMOUS : Caller.ANONYMOUS_VIEWER)
                 : Optional.empty();
@@ -106,7 +107,9 @@ final class Authenticator {
 
     private static boolean isRoot(HttpRequest request) {
         return PROXY_HEADERS.stream().noneMatch(name -> request.getHeader(name).isPresent())
-                && request.getAttribute(SocketPeer.KEY).filter(SocketPeer::isRootOrNodeUser).isPresent();
+                && request.getAttribute(SocketPeer.KEY)
+                        .filter(SocketPeer::isRootOrNodeUser)
+                        .isPresent();
     }
 
     /**
@@ -125,7 +128,9 @@ final class Authenticator {
         boolean hasCredentials =
                 authorizationHeader(request).isPresent()
                         || SessionResource.sessionCookie(request).isPresent();
-        return hasCredentials && !accountsLoaded.getAsBoolean() && sharedTokenSession(request).isEmpty()
+        return hasCredentials
+                        && !accountsLoaded.getAsBoolean()
+                        && sharedTokenSession(request).isEmpty()
                 ? accountsNotLoadedError()
                 : SharedTokenAuth.unauthorized(
                         hasCredentials, accounts.get().requiresAuthentication());

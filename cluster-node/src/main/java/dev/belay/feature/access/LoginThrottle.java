@@ -77,7 +77,8 @@ final class LoginThrottle {
             }
         }
         keys.forEach(key ->
-                failureCounts.put(key, new FailureCount(currentCount(key, now).failures() + 1, now)));
+                failureCounts.put(
+                        key, new FailureCount(currentCount(key, now).failures() + 1, now)));
         while (failureCounts.size() > MAX_ENTRIES) {
             failureCounts.remove(failureCounts.keySet().iterator().next());
         }
@@ -113,8 +114,9 @@ final class LoginThrottle {
 
     /**
      * Logs a warning if this failure starts the throttling, at most once a minute.
+     *
      * @param userExists whether the user exists. Unknown names are not logged, because they may be
-     * passwords typed into the wrong field.
+     *     passwords typed into the wrong field.
      */
     synchronized void onFailure(String name, boolean userExists, String address) {
         long now = nanoClock.getAsLong();

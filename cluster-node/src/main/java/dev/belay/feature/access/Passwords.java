@@ -71,8 +71,9 @@ final class Passwords {
 
     /**
      * Returns whether the password matches the stored hash.
+     *
      * @param storedHash empty if there is no stored password. The check takes equally long with and
-     * without a hash, so its timing does not reveal which users have a password.
+     *     without a hash, so its timing does not reveal which users have a password.
      */
     static boolean verify(String password, Optional<SecretHash> storedHash) {
         return runOnHashingThread(() -> {

@@ -102,7 +102,10 @@ public final class SessionResource implements Resource {
      * @param clientName the machine or browser that is logging in
      */
     private record LoginAttempt(
-            Optional<String> name, Optional<String> invitation, String password, String clientName) {}
+            Optional<String> name,
+            Optional<String> invitation,
+            String password,
+            String clientName) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -364,7 +367,8 @@ public final class SessionResource implements Resource {
         var outcome = "The session has ended on this node, which keeps trying to inform the others";
         replyAwaiter.await(
                 new ReplyAwaiter.RequestInfo("logout", "/api/v1/session", outcome, true),
-                accountStore.tokenSessions()
+                accountStore
+                        .tokenSessions()
                         .revoke(session, caller.auditEventForType(RevokeSession.class)),
                 ReplyAwaiter.asConflict(outcome + "."));
     }

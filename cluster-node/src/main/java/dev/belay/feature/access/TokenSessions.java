@@ -52,8 +52,9 @@ public final class TokenSessions {
 
     /**
      * Loads the saved revocations.
+     *
      * @param file the file that stores this node's revocations, or empty to keep them only in
-     * memory
+     *     memory
      */
     public TokenSessions(
             ClusterReader reader,

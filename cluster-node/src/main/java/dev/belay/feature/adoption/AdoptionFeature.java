@@ -19,12 +19,15 @@ public final class AdoptionFeature {
 
     /**
      * Creates the feature.
+     *
      * @param staging the server's working area for VM imports, or empty on a witness
      */
     public static Feature of(NodeContext node, Optional<ImportStagingArea> staging) {
         return new Feature(
                 api -> resources(api, staging),
-                staging.stream().map(stagingArea -> definitionSyncTask(node, stagingArea)).toList());
+                staging.stream()
+                        .map(stagingArea -> definitionSyncTask(node, stagingArea))
+                        .toList());
     }
 
     public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {

@@ -31,6 +31,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * Serves the routes for adopted VMs. An adopted VM is defined and launched by libvirt, but Belay
  * decides where it runs. Each route acts on the libvirt daemon of the server that receives the
  * request.
+ *
  * @param staging empty if this node is a witness
  */
 record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {

@@ -156,7 +156,10 @@ final class AlertMailer {
     }
 
     private void transmit(
-            Alert alert, String recipient, Duration timeout, CompletableFuture<String> serverResponse) {
+            Alert alert,
+            String recipient,
+            Duration timeout,
+            CompletableFuture<String> serverResponse) {
         try {
             transmit(alert, recipient, Session.getInstance(properties(timeout)), serverResponse);
         } catch (MessagingException | IOException | RuntimeException | LinkageError e) {
@@ -165,7 +168,10 @@ final class AlertMailer {
     }
 
     private void transmit(
-            Alert alert, String recipient, Session session, CompletableFuture<String> serverResponse)
+            Alert alert,
+            String recipient,
+            Session session,
+            CompletableFuture<String> serverResponse)
             throws MessagingException, IOException {
         try (var transport = new SMTPTransport(session, null)) {
             transport.connect(

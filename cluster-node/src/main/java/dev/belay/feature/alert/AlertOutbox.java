@@ -43,8 +43,9 @@ final class AlertOutbox implements AlertChannel {
 
     /**
      * Creates an empty outbox.
+     *
      * @param probeAlert supplies an alert that tests whether a failing channel works again; used
-     * only if no other alert is due
+     *     only if no other alert is due
      */
     AlertOutbox(
             AlertTransports.Destination destination,
@@ -78,9 +79,10 @@ final class AlertOutbox implements AlertChannel {
      *
      * <p>An opening alert is dropped if its concern has ended and no resolution is queued here. In
      * that case, another node has already reported the resolution.
+     *
      * @param openIds the IDs of the open concerns
      * @param isSuperseded tests whether a concern has ended even though its ID is in {@code
-     * openIds}
+     *     openIds}
      */
     synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =

@@ -53,8 +53,10 @@ final class AlertService {
     private final BooleanSupplier isLeader;
     private final Clock clock;
     private final DeliveredAlerts deliveredAlerts;
+
     /** The channels that queue alerts, as opposed to those that only send heartbeats. */
     private final List<AlertOutbox> outboxes;
+
     private final List<AlertChannel> channels = new ArrayList<>();
     private final List<PeriodicTask> tasks = new ArrayList<>();
     private final TimeMark startedAt = TimeMark.now();
@@ -124,7 +126,9 @@ final class AlertService {
                             HEARTBEAT_INTERVAL));
         }
         channels.forEach(channel ->
-                tasks.add(new PeriodicTask("alert-channel", "send alerts", channel::sendDueMessages)));
+                tasks.add(
+                        new PeriodicTask(
+                                "alert-channel", "send alerts", channel::sendDueMessages)));
         if (!channels.isEmpty()) {
             tasks.add(new PeriodicTask("alerts", "evaluate alerts", this::evaluate));
         }
@@ -195,11 +199,14 @@ final class AlertService {
     private boolean isAboutUntriedChannel(Concern concern) {
         return channels.stream()
                 .anyMatch(channel ->
-                        channel.isFirstAttemptPending() && channel.failureConcernId(self).equals(concern.id()));
+                        channel.isFirstAttemptPending()
+                                && channel.failureConcernId(self).equals(concern.id()));
     }
 
     Set<String> undeliveredConcernIds() {
-        return outboxes.stream().flatMap(outbox -> outbox.pendingConcernIds().stream()).collect(toSet());
+        return outboxes.stream()
+                .flatMap(outbox -> outbox.pendingConcernIds().stream())
+                .collect(toSet());
     }
 
     /** Returns a concern for each kind of channel whose last delivery attempt failed. */
@@ -209,7 +216,8 @@ final class AlertService {
             channel.lastFailure()
                     .ifPresent(failure ->
                             concernsById.computeIfAbsent(
-                                    channel.failureConcernId(self), id -> deliveryConcern(id, failure)));
+                                    channel.failureConcernId(self),
+                                    id -> deliveryConcern(id, failure)));
         }
         return List.copyOf(concernsById.values());
     }
@@ -243,7 +251,8 @@ final class AlertService {
                 channels.stream()
                         .map(channel ->
                                 CompletableFuture.supplyAsync(
-                                        () -> channel.sendTestAlert(alert), Thread::startVirtualThread))
+                                        () -> channel.sendTestAlert(alert),
+                                        Thread::startVirtualThread))
                         .toList();
         return attempts.stream().map(CompletableFuture::join).toList();
     }

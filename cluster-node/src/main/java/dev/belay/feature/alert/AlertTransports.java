@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * The configured ways of delivering alerts from this node. If one destination hangs, alerts to the
  * others are not delayed.
+ *
  * @param command a shell command to run for each alert; empty if not configured
  * @param mailer empty if mail is not configured
  */

@@ -33,8 +33,8 @@ final class HeartbeatChannel implements AlertChannel {
     /**
      * Creates the channel.
      *
-     * @param payloadSupplier supplies the request; a changed request is sent without waiting for the
-     *     interval
+     * @param payloadSupplier supplies the request; a changed request is sent without waiting for
+     *     the interval
      */
     HeartbeatChannel(
             String name,

@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 /**
  * Formats alerts as HTTP requests for the service behind a webhook URL. An alert reports that a
  * concern (a problem in the cluster) has arisen or been resolved.
+ *
  * @param url empty if no webhook is configured
  * @param format the value of {@code belay.alerts.webhook-format}
  */

@@ -75,7 +75,8 @@ final class WebhookClient {
         }
     }
 
-    private static String sendAndDescribeError(Payload payload) throws IOException, InterruptedException {
+    private static String sendAndDescribeError(Payload payload)
+            throws IOException, InterruptedException {
         var userInfo = USER_INFO.matcher(payload.url());
         var request = HttpRequest.newBuilder().header("User-Agent", "Belay");
         if (userInfo.find()) {

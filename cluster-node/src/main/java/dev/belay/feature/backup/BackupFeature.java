@@ -51,7 +51,8 @@ public final class BackupFeature {
         return (vmState, parameters, options) -> {
             var name = vmState.name();
             var title = "Scheduled backup of " + name;
-            return backupService.start(vmState, parameters, options)
+            return backupService
+                    .start(vmState, parameters, options)
                     .thenApply(startReply ->
                             startReply.map(progress ->
                                     tasks.track("backUpVm", title, Optional.of(name), progress)));
@@ -66,7 +67,8 @@ public final class BackupFeature {
         var backupResource = new BackupResource(api, backupService);
         var catalog = new BackupCatalog(api.reader(), api.servers());
         var snapshotResource =
-                new SnapshotResource(api, backupResource, catalog, history.owners(), snapshotRecorder);
+                new SnapshotResource(
+                        api, backupResource, catalog, history.owners(), snapshotRecorder);
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),

@@ -55,8 +55,9 @@ final class BackupMonitor {
     /**
      * Waits for the backup's result. Returns empty if the backup was aborted because {@code
      * shouldContinue} returned false.
+     *
      * @param startReply the reply to the start request. The caller must put a timeout on this
-     * stage, because this method does not.
+     *     stage, because this method does not.
      */
     Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {

@@ -29,6 +29,7 @@ final class BackupParametersFactory {
 
     /**
      * Returns the parameters for a backup that starts now.
+     *
      * @param targetDirectory the parent of the new backup's directory
      */
     static BackupParameters create(
@@ -51,7 +52,10 @@ final class BackupParametersFactory {
         return reader.vms().stream()
                 .flatMap(state ->
                         Stream.concat(
-                                state.vm().diskHistory().withoutUnneededImages(state.spec()).files(),
+                                state.vm()
+                                        .diskHistory()
+                                        .withoutUnneededImages(state.spec())
+                                        .files(),
                                 state.vm().intent().revert().stream()
                                         .flatMap(revert -> revert.spec().files())))
                 .map(path -> String.valueOf(Path.of(path).getParent()))

@@ -41,6 +41,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
 
     /**
      * A backup plan as the API shows it.
+     *
      * @param keep the number of backups to keep, or empty to keep all
      */
     public record BackupPlanView(
@@ -159,7 +160,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                                 Singletons.BACKUP_PLANS,
                                                 command,
                                                 Optional.of(caller.auditEvent(command))),
-                                ReplyAwaiter.asProblemByReason(Code.CONFLICT, "Nothing was changed."));
+                                ReplyAwaiter.asProblemByReason(
+                                        Code.CONFLICT, "Nothing was changed."));
         return Responses.json(200, views(plans, caller));
     }
 

@@ -81,7 +81,10 @@ final class BackupReconciler {
                 var _ =
                         Await.result(
                                 node.entities()
-                                        .request(Singletons.BACKUP_PLANS, restart, Optional.empty()));
+                                        .request(
+                                                Singletons.BACKUP_PLANS,
+                                                restart,
+                                                Optional.empty()));
             }
         }
     }

@@ -50,7 +50,9 @@ final class BackupResource implements Resource {
     }
 
     private HttpResponse backUp(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "to", "keep", "series", "acceptMount", "full");
+        var query =
+                QueryParameters.parseAndValidate(
+                        request, "to", "keep", "series", "acceptMount", "full");
         requireAccessToAllVms(Caller.of(request));
         int keepCount = (int) query.number("keep", 1, MAX_KEEP_COUNT).orElse(0);
         var targetDirectory =

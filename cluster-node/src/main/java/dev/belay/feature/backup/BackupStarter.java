@@ -100,7 +100,8 @@ record BackupStarter(
         var startReply =
                 isStopped
                         ? startOnFirstAvailable(jobs)
-                        : new FileSystemFreeze(new VmQueries(reader, servers)::openGuestStreams, system)
+                        : new FileSystemFreeze(
+                                        new VmQueries(reader, servers)::openGuestStreams, system)
                                 .withFrozenFileSystems(
                                         state,
                                         options.series().equals(BackupOptions.DAILY.series()),
@@ -164,7 +165,8 @@ record BackupStarter(
             return Reply.conflict("the server is unreachable; bring it back online");
         }
         try {
-            return HandlerGroup.await(servers.openStream(server, replyTo -> startMessage(job, replyTo)))
+            return HandlerGroup.await(
+                            servers.openStream(server, replyTo -> startMessage(job, replyTo)))
                     .map(ProgressChannel::decode);
         } catch (RuntimeException _) {
             return Reply.conflict(

@@ -39,6 +39,7 @@ record FileSystemFreeze(
     /**
      * Starts the backup while the file systems are frozen. Opening a stream to {@link
      * GuestEndpoint#FILES} freezes them.
+     *
      * @param startBackup must block until the backup has captured its view of the disks
      */
     Reply<Source<ProgressLine, ?>> withFrozenFileSystems(

@@ -55,6 +55,7 @@ public final class SnapshotRecorder {
 
     /**
      * Reserves the snapshot's name, starts the snapshot, and records how its progress stream ends.
+     *
      * @param owner the VM to which the snapshot belongs
      */
     Source<ProgressLine, ?> takeSnapshot(
@@ -85,7 +86,8 @@ public final class SnapshotRecorder {
 
     private Source<ProgressLine, ?> withOutcomeRecording(
             VmName vm, SnapshotRecord attempt, Source<ProgressLine, ?> progressLines) {
-        return progressLines.mapAsync(1, line -> onProgress(vm, attempt, line).thenApply(_ -> line))
+        return progressLines
+                .mapAsync(1, line -> onProgress(vm, attempt, line).thenApply(_ -> line))
                 .watchTermination((_, termination) ->
                         termination
                                 .handle((_, failure) ->

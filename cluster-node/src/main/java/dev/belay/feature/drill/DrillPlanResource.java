@@ -46,7 +46,9 @@ public record DrillPlanResource(ApiContext api) implements Resource {
          */
         static DrillPlanView of(DrillPlan plan, Caller caller) {
             return new DrillPlanView(
-                    plan.schedule().map(schedule -> "%02d:%02d".formatted(schedule.hour(), schedule.minute())),
+                    plan.schedule()
+                            .map(schedule ->
+                                    "%02d:%02d".formatted(schedule.hour(), schedule.minute())),
                     plan.schedule().map(Schedule::zone),
                     plan.schedule().map(Schedule::allowPowerOff),
                     plan.lastDrills().stream()
@@ -79,7 +81,8 @@ public record DrillPlanResource(ApiContext api) implements Resource {
 
     private HttpResponse show(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        return api.respondWith(DrillPlanView.of(api.state(Singletons.DRILL_PLAN), Caller.of(request)));
+        return api.respondWith(
+                DrillPlanView.of(api.state(Singletons.DRILL_PLAN), Caller.of(request)));
     }
 
     private HttpResponse setSchedule(HttpRequest request) {

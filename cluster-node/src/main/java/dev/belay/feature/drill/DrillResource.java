@@ -26,7 +26,8 @@ record DrillResource(ApiContext api, DrillService drills) implements Resource {
 
     private HttpResponse beginDrill(String serverName, HttpRequest request) {
         boolean allowPowerOff =
-                QueryParameters.parseAndValidate(request, POWER_OFF_PARAMETER).flag(POWER_OFF_PARAMETER, false);
+                QueryParameters.parseAndValidate(request, POWER_OFF_PARAMETER)
+                        .flag(POWER_OFF_PARAMETER, false);
         var server = new NodeLookup(api.reader()).server(serverName).name();
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(

@@ -44,7 +44,8 @@ public final class DrillRunner implements DrillService {
     /** Sends messages to a server's {@link DrillActor}. */
     public interface DrillActorGateway {
         CompletionStage<DrillReply> ask(
-                ServerName server, Function<ActorRef<DrillReply>, DrillActor.Message> messageFactory);
+                ServerName server,
+                Function<ActorRef<DrillReply>, DrillActor.Message> messageFactory);
 
         void tell(ServerName server, DrillActor.Message command);
     }
@@ -123,6 +124,7 @@ public final class DrillRunner implements DrillService {
      * If two drills start concurrently, at least one of them sees the other's reservation and is
      * refused. Unreachable servers are skipped: a server that never joined cannot be in a drill,
      * and a failed server already violates the preconditions.
+     *
      * @return the reason for the first refusal, or empty if the drill may start
      */
     private Optional<String> reserveAndCheckOthersIdle(ServerName server) {

@@ -31,8 +31,9 @@ record EncryptionResource(ApiContext api) implements Resource {
 
     /**
      * The encryption state as the API shows it.
+     *
      * @param plaintextClosed whether the cluster has decided to reject unencrypted traffic; {@code
-     * nodes} shows which nodes already do so
+     *     nodes} shows which nodes already do so
      */
     record EncryptionView(
             @WireName("wanted") boolean enabled,

@@ -81,7 +81,8 @@ final class EncryptionSync {
                         .filter(node -> !node.equals(self))
                         .collect(Collectors.toCollection(HashSet::new));
         boolean allPeersReachable = peers.stream().allMatch(model::isReachable);
-        peers.addAll(removedPeers.pollPeersToKeep(tunnel.removedPeers(state, nodes), this::queryVoters));
+        peers.addAll(
+                removedPeers.pollPeersToKeep(tunnel.removedPeers(state, nodes), this::queryVoters));
         tunnel.advanceConfiguration(self, state, peers, allPeersReachable);
         var localKey = tunnel.nodeKey(self, peers.size(), state.enabled());
         if (localKey.isPresent() && !state.keyOf(self).equals(localKey)) {

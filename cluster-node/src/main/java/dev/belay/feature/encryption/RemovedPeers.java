@@ -22,11 +22,13 @@ final class RemovedPeers {
 
     /**
      * Advances the grace period. The caller must invoke this method once per second.
+     *
      * @param removed the tunnel peers that are no longer members
      * @param voters returns the current Raft voters, or empty if no quorum confirms them; called
-     * only if {@code removed} is not empty
+     *     only if {@code removed} is not empty
      */
-    Set<ServerName> pollPeersToKeep(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
+    Set<ServerName> pollPeersToKeep(
+            Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
         boolean noLongerVoting =
                 !removed.isEmpty()
                         && voters.get()

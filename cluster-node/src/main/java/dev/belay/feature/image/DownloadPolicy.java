@@ -13,8 +13,9 @@ import java.util.stream.Stream;
  * Limits server-side request forgery by restricting the addresses from which a node may download.
  * Services on the nodes and on link-local addresses often trust a client because of its address,
  * and a user-supplied URL must not exploit that trust. Other hosts on private networks are allowed.
+ *
  * @param nodeAddresses the addresses of this machine and the other nodes. Every port on these
- * addresses is forbidden, because the ports that replication uses are not fixed.
+ *     addresses is forbidden, because the ports that replication uses are not fixed.
  * @param apiEndpoints the nodes' advertised API endpoints, which may be on a proxy
  */
 record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> apiEndpoints) {

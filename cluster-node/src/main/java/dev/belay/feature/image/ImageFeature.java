@@ -39,7 +39,9 @@ public final class ImageFeature {
     }
 
     public static List<Resource> resources(
-            ApiContext api, ImageResource.Importer importer, Optional<ImageTransfer> imageTransfer) {
+            ApiContext api,
+            ImageResource.Importer importer,
+            Optional<ImageTransfer> imageTransfer) {
         return List.of(new ImageResource(api, importer, imageTransfer));
     }
 }

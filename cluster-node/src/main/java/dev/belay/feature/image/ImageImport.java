@@ -45,6 +45,7 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
 
     /**
      * Records the image in the cluster log. This method blocks.
+     *
      * @return the reason for the refusal, or empty if the cluster accepted the image
      */
     private Optional<String> recordImage(ClusterImage image, AuditRecord audit) {

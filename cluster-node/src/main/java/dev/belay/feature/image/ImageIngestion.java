@@ -25,6 +25,7 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
 /**
  * Downloads, receives or verifies an image file, and then passes it to the importer, which adds the
  * image to the cluster.
+ *
  * @param imageTransfer empty on a witness, which stores no images
  */
 record ImageIngestion(
@@ -59,7 +60,8 @@ record ImageIngestion(
                             }
                         });
         return releaseOnTermination(
-                TaskRegistry.chain(downloadProgress, _ -> startImport(name, file, auditEvent)), file);
+                TaskRegistry.chain(downloadProgress, _ -> startImport(name, file, auditEvent)),
+                file);
     }
 
     /** Verifies and adds a file that is already on this server, and returns a progress stream. */
@@ -86,7 +88,9 @@ record ImageIngestion(
         return releaseOnTermination(
                 TaskRegistry.chain(
                         verifyProgress,
-                        _ -> progressOrThrow(HandlerGroup.await(importer.add(name, path, auditEvent)))),
+                        _ ->
+                                progressOrThrow(
+                                        HandlerGroup.await(importer.add(name, path, auditEvent)))),
                 reservedPath);
     }
 
@@ -118,7 +122,8 @@ record ImageIngestion(
      * Blocks until the request body is stored in a temporary file. Then starts adding the image,
      * and returns a progress stream.
      */
-    Source<ProgressLine, ?> receiveAndAdd(String name, HttpRequest request, AuditRecord auditEvent) {
+    Source<ProgressLine, ?> receiveAndAdd(
+            String name, HttpRequest request, AuditRecord auditEvent) {
         var transfer = requireTransfer();
         var file = transfer.reserveTemporaryFile(name);
         var entity = request.entity().withoutSizeLimit();
@@ -147,7 +152,9 @@ record ImageIngestion(
             HandlerGroup.await(HandlerGroup.runOnPlatformThread("upload " + name, receive));
             return releaseOnTermination(startImport(name, file, auditEvent), file);
         } catch (RuntimeException | Error e) {
-            HandlerGroup.await(HandlerGroup.runOnPlatformThread("discard " + name, () -> transfer.deleteAndReleaseSlot(file)));
+            HandlerGroup.await(
+                    HandlerGroup.runOnPlatformThread(
+                            "discard " + name, () -> transfer.deleteAndReleaseSlot(file)));
             throw e;
         }
     }
@@ -164,10 +171,12 @@ record ImageIngestion(
                 ReplyAwaiter.asConflict(" Nothing was changed.", "Fix the problem and try again."));
     }
 
-    private Source<ProgressLine, ?> releaseOnTermination(Source<ProgressLine, ?> progress, Path file) {
+    private Source<ProgressLine, ?> releaseOnTermination(
+            Source<ProgressLine, ?> progress, Path file) {
         return progress.watchTermination((_, termination) ->
                 termination.whenCompleteAsync(
-                        (_, _) -> requireTransfer().deleteAndReleaseSlot(file), Thread::startVirtualThread));
+                        (_, _) -> requireTransfer().deleteAndReleaseSlot(file),
+                        Thread::startVirtualThread));
     }
 
     private ImageTransfer requireTransfer() {

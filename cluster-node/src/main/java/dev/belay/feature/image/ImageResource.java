@@ -6,8 +6,8 @@ import static java.util.stream.Collectors.toMap;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.Role;
-import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.ImageDependents;
+import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
@@ -136,7 +136,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     private HttpResponse add(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "from", "url", "sha256", "allowLocal");
+        var query =
+                QueryParameters.parseAndValidate(request, "from", "url", "sha256", "allowLocal");
         if (query.text("url").isPresent()) {
             return download(name, query, request);
         }
@@ -199,7 +200,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     private HttpResponse upload(String name, HttpRequest request) {
-        var expectedChecksum = ExpectedChecksum.of(QueryParameters.parseAndValidate(request, "sha256"));
+        var expectedChecksum =
+                ExpectedChecksum.of(QueryParameters.parseAndValidate(request, "sha256"));
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
         requireValidUnusedName(name);
         var progress =

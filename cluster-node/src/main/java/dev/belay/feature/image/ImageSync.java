@@ -59,7 +59,9 @@ final class ImageSync {
     }
 
     private Set<String> filesUsedByVms() {
-        return node.reader().vms().stream().flatMap(vmState -> vmState.spec().files()).collect(toSet());
+        return node.reader().vms().stream()
+                .flatMap(vmState -> vmState.spec().files())
+                .collect(toSet());
     }
 
     /**

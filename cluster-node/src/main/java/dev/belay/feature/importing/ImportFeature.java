@@ -28,6 +28,7 @@ public final class ImportFeature {
 
     /**
      * Returns the HTTP resources.
+     *
      * @param staging the server's storage for imported disks, or empty on a witness
      */
     public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {
@@ -42,7 +43,9 @@ public final class ImportFeature {
                     () ->
                             node.reader().vms().stream()
                                     .map(state ->
-                                            state.vm().diskHistory().withoutUnneededImages(state.spec()))
+                                            state.vm()
+                                                    .diskHistory()
+                                                    .withoutUnneededImages(state.spec()))
                                     .flatMap(VmSpec::files)
                                     .toList(),
                     System.nanoTime());

@@ -73,7 +73,8 @@ final class ImportJob {
             var plan = pendingPlan.join();
             monitor.checkNotAborted();
             Files.createDirectories(stagingDirectory);
-            Files.setPosixFilePermissions(stagingDirectory, PosixFilePermissions.fromString("rwx------"));
+            Files.setPosixFilePermissions(
+                    stagingDirectory, PosixFilePermissions.fromString("rwx------"));
             stagingArea.copyDisks(plan, stagingDirectory, monitor, progressJob.reporter());
             createVms(plan);
         } catch (IOException | RuntimeException e) {
@@ -84,9 +85,13 @@ final class ImportJob {
     }
 
     private void createVms(ImportPlan plan) {
-        var specs = plan.vms().stream().map(vm -> plan.specWithCopiedDisks(vm, stagingDirectory)).toList();
+        var specs =
+                plan.vms().stream()
+                        .map(vm -> plan.specWithCopiedDisks(vm, stagingDirectory))
+                        .toList();
         requestedVmCount = specs.size();
-        var warnings = creator.create(specs.stream().map(ImportedSpecJson::validateAndComplete).toList());
+        var warnings =
+                creator.create(specs.stream().map(ImportedSpecJson::validateAndComplete).toList());
         var vms = new ArrayList<ImportResource.ImportedVm>();
         for (int i = 0; i < specs.size(); i++) {
             var vm = plan.vms().get(i);

@@ -13,9 +13,10 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
  * The body of {@code POST /imports}, which imports VMs from another hypervisor.
+ *
  * @param path the location of the exported VMs on this server
  * @param disks maps disk IDs in the export to disk files; the key is empty for a file given without
- * an ID
+ *     an ID
  */
 record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) {
     private static final int MAX_TEXT_LENGTH = 1024;

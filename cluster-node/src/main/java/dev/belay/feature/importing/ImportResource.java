@@ -146,7 +146,8 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
             creator.validate(
                     plan.vms().stream()
                             .map(vm ->
-                                    ImportedSpecJson.validateAndComplete(plan.specWithEmptyDisks(vm))
+                                    ImportedSpecJson.validateAndComplete(
+                                                    plan.specWithEmptyDisks(vm))
                                             .withPlacement(onlyThisServer))
                             .toList());
         } catch (ProblemException e) {

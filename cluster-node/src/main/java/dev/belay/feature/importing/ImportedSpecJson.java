@@ -28,7 +28,8 @@ final class ImportedSpecJson {
         if (spec.guestAgent()) {
             json.put("guestAgent", true);
         }
-        spec.startAfter().forEach(dependency -> json.withArrayProperty("after").add(dependency.value()));
+        spec.startAfter()
+                .forEach(dependency -> json.withArrayProperty("after").add(dependency.value()));
         var disks = json.putArray("disks");
         for (var disk : spec.disks()) {
             var fields =

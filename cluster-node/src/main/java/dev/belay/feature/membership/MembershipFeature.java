@@ -27,7 +27,8 @@ public final class MembershipFeature {
     /**
      * Creates the feature.
      *
-     * @param exitForRestart exits this process immediately, so that it restarts with a changed voting role
+     * @param exitForRestart exits this process immediately, so that it restarts with a changed
+     *     voting role
      * @param exitAfterRemoval exits this process without a restart, after the node has been removed
      */
     public static Feature of(NodeContext node, Runnable exitForRestart, Runnable exitAfterRemoval) {
@@ -44,7 +45,10 @@ public final class MembershipFeature {
                                                 "membership",
                                                 "track cluster membership",
                                                 new MembershipSync(
-                                                                node, savedMembers, exitForRestart, exitAfterRemoval)
+                                                                node,
+                                                                savedMembers,
+                                                                exitForRestart,
+                                                                exitAfterRemoval)
                                                         ::reconcile),
                                         new PeriodicTask(
                                                 "voters",

@@ -114,7 +114,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     public record MembershipContext(
             boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal) {}
 
-    private record JoinRequest(MembershipInput.Join command, Optional<EncryptionInput.Admit> keyRegistration) {}
+    private record JoinRequest(
+            MembershipInput.Join command, Optional<EncryptionInput.Admit> keyRegistration) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -213,7 +214,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         // is disabled. Peers need the key, because they keep encrypting until the node reports that
         // it accepts plaintext.
         boolean hasPublishedKey = encryption.keyOf(command.name()).isPresent();
-        var neededRegistration = keyRegistration.filter(_ -> encryption.enabled() || hasPublishedKey);
+        var neededRegistration =
+                keyRegistration.filter(_ -> encryption.enabled() || hasPublishedKey);
         if (!hasPublishedKey) {
             neededRegistration.ifPresent(registration -> validateKey(encryption, registration));
         }
@@ -238,7 +240,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
      * Validates the key before the node is added. If the key were rejected afterward, the node
      * would remain in the member list, and its token would be used up.
      */
-    private static void validateKey(EncryptionState encryption, EncryptionInput.Admit registration) {
+    private static void validateKey(
+            EncryptionState encryption, EncryptionInput.Admit registration) {
         if (EncryptionStateMachine.decide(encryption, Instant.now(), registration)
                 instanceof Rejected<EncryptionEvent, Void>(_, var reason)) {
             throw ProblemException.conflict(
@@ -263,7 +266,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                         true),
                                 api.entities()
                                         .request(
-                                                Singletons.ENCRYPTION, registration.get(), Optional.empty()),
+                                                Singletons.ENCRYPTION,
+                                                registration.get(),
+                                                Optional.empty()),
                                 ReplyAwaiter.asConflict("Fix the problem and join again.")));
     }
 
@@ -315,7 +320,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                         new Reply.Refused<>(
                                                 Reason.UNSUPPORTED,
                                                 MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE)),
-                        ReplyAwaiter.asProblemByReason(Code.SERVER_NOT_FOUND, "Nothing was changed."));
+                        ReplyAwaiter.asProblemByReason(
+                                Code.SERVER_NOT_FOUND, "Nothing was changed."));
     }
 
     private static boolean isValidName(String text) {

@@ -133,7 +133,9 @@ final class MembershipSync {
         try {
             // A new cluster has no nodes with older software, so it can use the newest cluster
             // version immediately.
-            for (int version = journal.clusterVersion() + 1; version <= ClusterVersion.NEWEST; version++) {
+            for (int version = journal.clusterVersion() + 1;
+                    version <= ClusterVersion.NEWEST;
+                    version++) {
                 journal.upgradeVersion(version)
                         .toCompletableFuture()
                         .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

@@ -13,9 +13,10 @@ import java.util.Optional;
 
 /**
  * The API's view of a server in maintenance mode. All VMs are evacuated from such a server.
+ *
  * @param restartVms whether VMs that cannot be live-migrated may be restarted elsewhere
  * @param empty whether evacuation is complete: no VM is on the server or migrating to it, and the
- * evacuated VMs run elsewhere
+ *     evacuated VMs run elsewhere
  * @param unprotected the VMs that have no standby copy because this server is in maintenance mode
  */
 public record MaintenanceView(

@@ -27,8 +27,9 @@ import java.util.stream.Stream;
 
 /**
  * A node as the API shows it. Server-specific fields are empty for a witness, which runs no VMs.
+ *
  * @param incarnation the server's generation number, which increases after a reboot or fencing;
- * empty if the server never joined the cluster
+ *     empty if the server never joined the cluster
  * @param qemu the QEMU version; empty until the server reports it
  * @param machine the versioned machine type given to VMs that start on this server
  * @param cpu the model, vendor, missing features and clock rate that guests see
@@ -36,15 +37,15 @@ import java.util.stream.Stream;
  * @param vms the VMs that the server runs
  * @param secondaries the VMs for which the server holds or is receiving a standby copy
  * @param clockAheadSeconds how far the node's clock is ahead of the clock of the node that serves
- * the request; empty if the difference is negligible
+ *     the request; empty if the difference is negligible
  * @param health the worst health of any component; empty if no component is known to be unhealthy
  * @param components the reported state of components such as NICs and drives
  * @param openToAll whether the node's API requires no authentication; empty until the node reports
- * it
+ *     it
  * @param cutOffFrom the peers with which this node has no two-way connection, although other nodes
- * can reach both sides
+ *     can reach both sides
  * @param neededForQuorum whether the cluster would lose its quorum if this node failed. That would
- * pause all VMs that are not in lockstep.
+ *     pause all VMs that are not in lockstep.
  */
 public record NodeView(
         ServerName name,
@@ -172,6 +173,7 @@ public record NodeView(
     /**
      * Explains the node's state, without the notes on connectivity, clock skew, quorum and
      * maintenance.
+     *
      * @param disarmPeriod present while an operator has disabled automatic failover
      */
     public static String describeState(NodeInfo node, Optional<DisarmPeriod> disarmPeriod) {

@@ -129,7 +129,8 @@ record RebalanceResource(ApiContext api) implements Resource {
                             .filter(replicaId -> replicaId.server().equals(target))
                             .isPresent();
             if (isOnTarget
-                    && VmExplanation.protection(state, view) == VmExplanation.Protection.PROTECTED) {
+                    && VmExplanation.protection(state, view)
+                            == VmExplanation.Protection.PROTECTED) {
                 return;
             }
             // This node's view may not include the migration request yet. A missing request

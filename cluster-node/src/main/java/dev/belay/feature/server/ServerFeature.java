@@ -21,8 +21,8 @@ public final class ServerFeature {
     private ServerFeature() {}
 
     public static Feature of(NodeContext context) {
-        return new Feature(
-                api -> resources(api, name -> HandlerGroup.supplyAsync(() -> readmit(context, name))));
+        return new Feature(api ->
+                resources(api, name -> HandlerGroup.supplyAsync(() -> readmit(context, name))));
     }
 
     /**

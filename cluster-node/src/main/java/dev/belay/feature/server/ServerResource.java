@@ -28,6 +28,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /**
  * Serves {@code /servers}, which shows and manages all nodes of the cluster, including witnesses.
  * GET requests are answered from this node's local state.
+ *
  * @param readmitVoter allows a node that has lost its Raft log to vote again
  */
 record ServerResource(

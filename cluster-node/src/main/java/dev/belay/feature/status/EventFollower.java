@@ -58,7 +58,8 @@ final class EventFollower {
     private static Source<ByteString, NotUsed> follow(
             JournalFeed feed, long from, Predicate<Entry> filter) {
         var follower = new EventFollower(feed);
-        var unsubscribe = feed.addAppendListener(() -> follower.currentAppendSignal.get().complete(true));
+        var unsubscribe =
+                feed.addAppendListener(() -> follower.currentAppendSignal.get().complete(true));
         return Source.unfoldAsync(from, follower::nextBatch)
                 .mapConcat(entries -> entries)
                 .filter(filter::test)

@@ -37,9 +37,11 @@ final class EventResource extends AllDirectives implements Resource {
     private static final int DEFAULT_PAGE_SIZE = 100;
     private static final ContentType CONTENT_TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
 
-    private static final Marshaller<Source<ByteString, NotUsed>, RequestEntity> EVENT_STREAM_MARSHALLER =
-            Marshaller.withFixedContentType(
-                    CONTENT_TYPE, events -> HttpEntities.createChunked(CONTENT_TYPE, events));
+    private static final Marshaller<Source<ByteString, NotUsed>, RequestEntity>
+            EVENT_STREAM_MARSHALLER =
+                    Marshaller.withFixedContentType(
+                            CONTENT_TYPE,
+                            events -> HttpEntities.createChunked(CONTENT_TYPE, events));
 
     private final JournalFeed feed;
     private final ApiLimits limits;
@@ -63,7 +65,8 @@ final class EventResource extends AllDirectives implements Resource {
     }
 
     private HttpResponse listEvents(HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "from", "max", "name", "by", "latest");
+        var query =
+                QueryParameters.parseAndValidate(request, "from", "max", "name", "by", "latest");
         var filter = entryFilter(query, Caller.of(request));
         var pageSize = (int) query.number("max", 1, MAX_PAGE_SIZE).orElse(DEFAULT_PAGE_SIZE);
         var from =
@@ -128,7 +131,8 @@ final class EventResource extends AllDirectives implements Resource {
                 .map(HttpHeader::value)
                 .map(id ->
                         OptionalLong.of(
-                                QueryParameters.parseNumber("Last-Event-ID", id, 0, Long.MAX_VALUE - 2)
+                                QueryParameters.parseNumber(
+                                                "Last-Event-ID", id, 0, Long.MAX_VALUE - 2)
                                         + 1))
                 .orElse(OptionalLong.empty());
     }

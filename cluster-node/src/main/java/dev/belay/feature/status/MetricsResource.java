@@ -62,6 +62,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
 
     /**
      * The sources of this node's own measurements.
+     *
      * @param lockstep covers the VMs whose primary is on this server
      * @param leaseRenewals empty on a witness
      * @param load the latest resource usage of each VM; the empty key stands for the server itself
@@ -295,7 +296,9 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     private static List<MetricSnapshot> vmMetrics(
             ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
         var vmsThatShouldRun =
-                conditions.entrySet().stream().filter(entry -> entry.getValue().shouldBeRunning()).toList();
+                conditions.entrySet().stream()
+                        .filter(entry -> entry.getValue().shouldBeRunning())
+                        .toList();
         return List.of(
                 gauge(
                         "belay_vm_up",
@@ -361,7 +364,9 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 "server",
                 ReplicaIds.current(state).map(replicaId -> replicaId.server().value()).orElse(""),
                 "second",
-                ReplicaIds.secondary(state).map(replicaId -> replicaId.server().value()).orElse(""));
+                ReplicaIds.secondary(state)
+                        .map(replicaId -> replicaId.server().value())
+                        .orElse(""));
     }
 
     private static List<MetricSnapshot> serverMetrics(ObservedCluster cluster) {

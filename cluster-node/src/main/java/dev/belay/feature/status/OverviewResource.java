@@ -115,8 +115,7 @@ final class OverviewResource implements Resource {
                                                 .formatted(FieldReader.toDisplayText(name)),
                                         "List nodes: belay server list, or GET /api/v1/servers."));
         return respond(
-                cluster,
-                forecastLossOf(node, cluster).restrictedTo(Caller.of(request)::canAccess));
+                cluster, forecastLossOf(node, cluster).restrictedTo(Caller.of(request)::canAccess));
     }
 
     private Forecast forecastLossOf(ObservedNode node, ObservedCluster cluster) {
@@ -139,7 +138,8 @@ final class OverviewResource implements Resource {
                 visibleCluster.vms().stream()
                         .map(vmState ->
                                 VmSummary.of(
-                                        vmState, conditions.getOrDefault(vmState.name(), VmCondition.OFF)))
+                                        vmState,
+                                        conditions.getOrDefault(vmState.name(), VmCondition.OFF)))
                         .toList(),
                 OverviewView.recentFailovers(visibleCluster.vms()));
     }

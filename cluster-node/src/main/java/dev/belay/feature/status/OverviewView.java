@@ -36,11 +36,12 @@ public record OverviewView(
 
     /**
      * A node in the overview.
+     *
      * @param api the base URL of the node's API and web console
      * @param vms the number of VMs that run on the node
      * @param failureForecast summarizes what would happen if the node failed; empty for a witness
-     * or an unreachable node. Large clusters omit all forecasts, so clients must request each
-     * separately.
+     *     or an unreachable node. Large clusters omit all forecasts, so clients must request each
+     *     separately.
      */
     public record NodeSummary(
             ServerName name,
@@ -91,6 +92,7 @@ public record OverviewView(
     /**
      * A failover or planned migration of one VM. If the VM restarted in place, {@code to} equals
      * {@code from}.
+     *
      * @param totalMs the total duration, or empty while the failover is in progress
      */
     public record FailoverSummary(
@@ -116,7 +118,9 @@ public record OverviewView(
     static List<FailoverSummary> recentFailovers(List<Present> vms) {
         return vms.stream()
                 .flatMap(state ->
-                        Stream.concat(state.vm().failoverReports().stream(), state.vm().failover().stream())
+                        Stream.concat(
+                                        state.vm().failoverReports().stream(),
+                                        state.vm().failover().stream())
                                 .map(failover -> FailoverSummary.of(state.name(), failover)))
                 .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
                 .limit(MAX_RECENT_FAILOVERS)

@@ -22,6 +22,7 @@ public final class StatusFeature {
 
     /**
      * Creates the feature.
+     *
      * @param leaseRenewer empty on a witness
      */
     public static Feature of(

@@ -28,6 +28,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 record UsageHistoryResource(ApiContext api) implements Resource {
     /** Below this cluster version, no server is asked and the history is empty. */
     private static final int MIN_CLUSTER_VERSION = 3;
+
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
 
     @Override

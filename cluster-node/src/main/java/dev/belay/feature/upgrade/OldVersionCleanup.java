@@ -19,10 +19,11 @@ final class OldVersionCleanup {
     /**
      * Returns the cleanup task. An old version is needed until the last VM that it started has
      * stopped. That VM can stop at any time, so the task runs periodically.
+     *
      * @param clusterVersion the format version that the cluster currently uses; a node can roll
-     * back only to an installation that supports this format
+     *     back only to an installation that supports this format
      * @param qemuBuilds this server's QEMU builds, or {@code QemuBuilds.NONE} on a node that runs
-     * no VMs
+     *     no VMs
      */
     static PeriodicTask task(
             InstalledVersions installedVersions,

@@ -43,7 +43,9 @@ public final class UpgradeFeature {
                 .ifPresent(installations ->
                         tasks.add(
                                 OldVersionCleanup.task(
-                                        installations, node.journal()::clusterVersion, qemuBuilds)));
+                                        installations,
+                                        node.journal()::clusterVersion,
+                                        qemuBuilds)));
         return new Feature(
                 api -> resources(api, upgrader, node.model().backupHistory()::clusterId), tasks);
     }

@@ -96,10 +96,14 @@ final class VersionUpgrader implements UpgradeService {
      */
     private Reply<UpgradeStatus> upgradeTo(int targetVersion) {
         try {
-            HandlerGroup.await(HandlerGroup.runOnPlatformThread("remember-version", () -> recordOnAllNodes(targetVersion)));
+            HandlerGroup.await(
+                    HandlerGroup.runOnPlatformThread(
+                            "remember-version", () -> recordOnAllNodes(targetVersion)));
             // Commit each intermediate version, because the cluster log accepts only increments of
             // one.
-            for (int next = Math.min(targetVersion, journal.clusterVersion() + 1); next <= targetVersion; next++) {
+            for (int next = Math.min(targetVersion, journal.clusterVersion() + 1);
+                    next <= targetVersion;
+                    next++) {
                 HandlerGroup.await(journal.upgradeVersion(next));
             }
             return new Reply.Done<>(upgradeStatus());

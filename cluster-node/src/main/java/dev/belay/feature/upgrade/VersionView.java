@@ -8,9 +8,10 @@ import java.util.Optional;
 
 /**
  * The JSON form of {@link UpgradeStatus}.
+ *
  * @param next the next cluster version; empty if this node supports no newer version
  * @param supportedSince when all nodes became ready for the next version; empty while any node is
- * down or does not support it
+ *     down or does not support it
  * @param upgradeAt when the cluster will upgrade automatically; empty if not yet known
  */
 record VersionView(

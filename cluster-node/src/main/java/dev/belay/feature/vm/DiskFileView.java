@@ -16,8 +16,9 @@ import java.util.Optional;
 
 /**
  * One server's copy of a mirrored disk, as the API shows it.
+ *
  * @param complete false if the copy is partial, or if its latest writes are in separate overlay
- * files
+ *     files
  * @param newest false if another server has a more recent copy; empty if unknown
  * @param removable true unless a VM uses the file or may need it
  */
@@ -114,7 +115,9 @@ public record DiskFileView(
      */
     private static boolean isOwnedBy(Present present, DiskFile file) {
         var history = present.vm().diskHistory();
-        return file.firstEpoch().map(history::ownsDisksOfEpoch).orElse(!file.movedAside() && history.hasRun());
+        return file.firstEpoch()
+                .map(history::ownsDisksOfEpoch)
+                .orElse(!file.movedAside() && history.hasRun());
     }
 
     /**

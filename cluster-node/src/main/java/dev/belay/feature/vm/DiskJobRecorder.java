@@ -29,9 +29,11 @@ public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
      * recording fails, the job keeps running, but a change to the VM may abort the job.
      *
      * <p>The request to record the job appears in the audit log as "HoldDisks".
+     *
      * @param replicaId the VM instance on which the job runs
      */
-    public <T> Reply<T> recordIfStarted(Reply<T> startReply, DiskJob.Kind kind, ReplicaId replicaId) {
+    public <T> Reply<T> recordIfStarted(
+            Reply<T> startReply, DiskJob.Kind kind, ReplicaId replicaId) {
         if (!(startReply instanceof Reply.Done)
                 || reader.errorIfVersionBelow(MIN_CLUSTER_VERSION).isPresent()) {
             return startReply;

@@ -65,7 +65,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
     /** Checks that each server with an up-to-date copy can hold the larger disks. */
     void checkResize(Vm vm, VmSpec resizedSpec) {
         var pendingReports =
-                HandlerGroup.supplyAsync(() -> creationHandler.queries().checkEligibility(resizedSpec));
+                HandlerGroup.supplyAsync(
+                        () -> creationHandler.queries().checkEligibility(resizedSpec));
         requireNoDiskJob(resizedSpec.name());
         var reports = HandlerGroup.await(pendingReports);
         for (var server : vm.upToDateServers()) {
@@ -88,7 +89,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
      */
     void checkRevert(VmState.Present state, VmSpec revertedSpec, long restoredBytes) {
         var pendingReports =
-                HandlerGroup.supplyAsync(() -> creationHandler.queries().checkEligibility(revertedSpec));
+                HandlerGroup.supplyAsync(
+                        () -> creationHandler.queries().checkEligibility(revertedSpec));
         var statuses = requireNoDiskJob(revertedSpec.name());
         var reports = HandlerGroup.await(pendingReports);
         statuses.forEach((server, status) -> {

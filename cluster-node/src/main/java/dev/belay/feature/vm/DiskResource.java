@@ -38,6 +38,7 @@ public record DiskResource(ApiContext api) implements Resource {
 
     /**
      * The response of {@code GET /disks}.
+     *
      * @param unresponsive the servers whose files are missing from the list
      */
     public record DiskListView(
@@ -114,7 +115,8 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     private List<DiskFileView> toSortedViews(
-            Map<ServerName, List<DiskFile>> filesByServer, Map<VmName, Optional<VmState>> vmStates) {
+            Map<ServerName, List<DiskFile>> filesByServer,
+            Map<VmName, Optional<VmState>> vmStates) {
         return filesByServer.entrySet().stream()
                 .flatMap(entry ->
                         entry.getValue().stream()
@@ -122,7 +124,8 @@ public record DiskResource(ApiContext api) implements Resource {
                                         toView(
                                                 entry.getKey(),
                                                 file,
-                                                vmStates.getOrDefault(file.vm(), Optional.empty()))))
+                                                vmStates.getOrDefault(
+                                                        file.vm(), Optional.empty()))))
                 .sorted(
                         Comparator.comparing((DiskFileView view) -> view.vm().value())
                                 .thenComparing(DiskFileView::disk)
@@ -139,7 +142,8 @@ public record DiskResource(ApiContext api) implements Resource {
                 .toList();
     }
 
-    private Map<VmName, Optional<VmState>> lookUpVmStates(Map<ServerName, List<DiskFile>> filesByServer) {
+    private Map<VmName, Optional<VmState>> lookUpVmStates(
+            Map<ServerName, List<DiskFile>> filesByServer) {
         var lookups = new HashMap<VmName, CompletionStage<EntityRequests.VmLookup>>();
         filesByServer.values().stream()
                 .flatMap(List::stream)
@@ -147,7 +151,8 @@ public record DiskResource(ApiContext api) implements Resource {
                 .distinct()
                 .forEach(vm -> lookups.put(vm, startLookup(vm)));
         var vmStates = new HashMap<VmName, Optional<VmState>>();
-        lookups.forEach((vm, pendingLookup) -> vmStates.put(vm, awaitCurrentVmState(pendingLookup)));
+        lookups.forEach(
+                (vm, pendingLookup) -> vmStates.put(vm, awaitCurrentVmState(pendingLookup)));
         return vmStates;
     }
 

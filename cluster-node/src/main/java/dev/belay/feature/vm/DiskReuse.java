@@ -20,9 +20,10 @@ import java.util.regex.Pattern;
 
 /**
  * The options that let a new VM reuse the mirrored disks of a deleted VM.
+ *
  * @param requested whether to reuse disks at all
  * @param lastEpoch the deleted VM's last epoch (instance number); required only if several deleted
- * VMs of the same name left disks
+ *     VMs of the same name left disks
  * @param sourceVm the deleted VM's name; empty if it is the same as the new VM's name
  */
 record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> sourceVm) {

@@ -47,7 +47,8 @@ final class DroppedImageCheck {
                 .filter(diskSet -> !diskSet.upToDateServers().isEmpty())
                 .flatMap(diskSet -> diskSet.disks().stream())
                 .anyMatch(oldDisk ->
-                        desiredSpec.disks().stream().anyMatch(newDisk -> dropsImage(oldDisk, newDisk)));
+                        desiredSpec.disks().stream()
+                                .anyMatch(newDisk -> dropsImage(oldDisk, newDisk)));
     }
 
     private static boolean dropsImage(DiskSpec oldDisk, DiskSpec newDisk) {
@@ -60,6 +61,7 @@ final class DroppedImageCheck {
     /**
      * Throws if the specification drops a disk's image and gives a size below the disk's actual
      * size.
+     *
      * @param vm the VM under whose name the files are stored
      */
     static void refuseShrinking(
@@ -71,7 +73,8 @@ final class DroppedImageCheck {
             for (var oldDisk : diskSet.disks()) {
                 desiredSpec.disks().stream()
                         .filter(newDisk ->
-                                !diskSet.upToDateServers().isEmpty() && dropsImage(oldDisk, newDisk))
+                                !diskSet.upToDateServers().isEmpty()
+                                        && dropsImage(oldDisk, newDisk))
                         .forEach(newDisk -> refuseShrinking(newDisk, vm, diskSet, files));
             }
         }

@@ -13,10 +13,11 @@ import java.util.stream.Stream;
 
 /**
  * The report of one failover, as a timeline.
+ *
  * @param number the failover's sequence number, or 0 for a planned migration
  * @param startedAt when the first symptom was observed
  * @param totalMs the time from the first symptom until the VM ran again; empty while the failover
- * is in progress
+ *     is in progress
  */
 public record FailoverView(
         int number,

@@ -112,7 +112,9 @@ record GuestResource(ApiContext api) implements Resource {
     private RemoteStreams openGuestStreams(String name, GuestEndpoint endpoint) {
         var vm = VmResource.parseName(name);
         var state = VmResource.requireVm(api, vm);
-        var reply = api.replyAwaiter().awaitWithTimeout(new VmQueries(api).openGuestStreams(state, endpoint));
+        var reply =
+                api.replyAwaiter()
+                        .awaitWithTimeout(new VmQueries(api).openGuestStreams(state, endpoint));
         return ReplyAwaiter.getOrThrow(
                 reply,
                 ReplyAwaiter.asConflict(

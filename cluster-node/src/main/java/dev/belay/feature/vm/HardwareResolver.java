@@ -47,7 +47,8 @@ record HardwareResolver(ClusterReader reader) {
                         : automaticValues
                                 .withRng(Optional.of(true))
                                 .withTpm(Optional.of(needsTpm))
-                                .withGenerationId(automaticValues.generationId().filter(_ -> isWindows));
+                                .withGenerationId(
+                                        automaticValues.generationId().filter(_ -> isWindows));
         // A generation ID in the request comes from a backup or another VM. It must not be reused,
         // so a new ID is generated.
         var requested =

@@ -31,6 +31,7 @@ record ImageResolver(Images images) {
     /**
      * Returns the specification with its image names resolved. An existing VM keeps each image that
      * it uses, even if the image's name has since been given to another image.
+     *
      * @param currentSpec the VM's current specification, or empty for a new VM
      */
     VmSpec resolve(VmSpec desiredSpec, Optional<VmSpec> currentSpec) {

@@ -93,7 +93,8 @@ final class ReplacedDisks {
                     && orphansWithSameName.stream()
                             .noneMatch(orphans ->
                                     orphans.detached()
-                                            && vm.diskHistory().ownsDisksOfEpoch(orphans.lastEpoch()))) {
+                                            && vm.diskHistory()
+                                                    .ownsDisksOfEpoch(orphans.lastEpoch()))) {
                 warnings.add(
                         "Disk '%1$s' is a new disk. The data of the earlier '%1$s' was set aside on %2$s by a revert, restore or deletion. Find its files with belay vm disks %3$s, or undo a revert with belay vm revert %3$s --undo."
                                 .formatted(

@@ -13,8 +13,8 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.DeviceReader;
-import dev.belay.spec.VmMetadataReader;
 import dev.belay.spec.SpecReader;
+import dev.belay.spec.VmMetadataReader;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,11 +24,12 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
  * A partial update of a VM's specification. Omitted fields keep their values.
+ *
  * @param diskSizes the new sizes in MiB, by disk name
  * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
- * missing
+ *     missing
  * @param metadataUpdate applies the new description, tags, start order ("after") and anti-affinity
- * group ("apart")
+ *     group ("apart")
  */
 record SpecPatch(
         Optional<Integer> cpus,
@@ -90,7 +91,9 @@ record SpecPatch(
                                     placement.only(),
                                     placement.prefer(),
                                     placement.avoid(),
-                                    fields.has("apart") ? antiAffinityGroup : placement.antiAffinityGroup()));
+                                    fields.has("apart")
+                                            ? antiAffinityGroup
+                                            : placement.antiAffinityGroup()));
         };
     }
 

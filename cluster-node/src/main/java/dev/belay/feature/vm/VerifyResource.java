@@ -52,7 +52,8 @@ record VerifyResource(ApiContext api) implements Resource {
                 api.tasks().track("verifyVm", "Verify " + vmName, Optional.of(vmName), progress));
     }
 
-    private Reply<Source<ProgressLine, ?>> startVerification(VmState.Present state, boolean repair) {
+    private Reply<Source<ProgressLine, ?>> startVerification(
+            VmState.Present state, boolean repair) {
         var refusal =
                 api.reader()
                         .errorIfVersionBelow(MIN_CLUSTER_VERSION)

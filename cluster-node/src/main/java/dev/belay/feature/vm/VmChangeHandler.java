@@ -113,21 +113,22 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, newSpec, current));
         var validated = validateIfNeeded(state.vm(), newSpec);
         requireIsos(state, validated.spec());
-        if (ReplicaIds.current(state).isPresent() && DiskGrowth.isGrowth(current, validated.spec())) {
+        if (ReplicaIds.current(state).isPresent()
+                && DiskGrowth.isGrowth(current, validated.spec())) {
             new DiskPreflight(creationHandler)
                     .checkResize(state.vm(), withoutUnneededImages(state.vm(), validated.spec()));
         }
         warnings.addAll(validated.warnings());
         var finalSpec =
                 ReplacedDisks.withReusedNameWarnings(
-                        state.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
+                        state.vm(),
+                        new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
         var newState =
                 creationHandler
                         .sender()
                         .send(
                                 current.name(),
-                                new VmInput.ChangeSpec(
-                                        finalSpec.spec(), Optional.of(current)));
+                                new VmInput.ChangeSpec(finalSpec.spec(), Optional.of(current)));
         return Responses.json(
                 202,
                 VmView.of(current.name(), newState, creationHandler.reader().view())

@@ -118,7 +118,8 @@ record VmCreationHandler(
                                     () -> validate(withDefaultHardware(spec), body.specs())));
             return HttpResponse.create().withStatus(204);
         }
-        return backupPins().withPinned(body.specs(), () -> create(body, diskReuse, start, ifMissing));
+        return backupPins()
+                .withPinned(body.specs(), () -> create(body, diskReuse, start, ifMissing));
     }
 
     /** Returns the helper that protects backups from deletion while VMs are created from them. */
@@ -152,7 +153,9 @@ record VmCreationHandler(
         var specs = new SpecBody.Specs(requestedSpecs, requestedSpecs.size() > 1);
         return SequentialChecks.runAll(
                 requestedSpecs,
-                spec -> prefixErrorWithVmName(spec, specs, () -> plan(spec, requestedSpecs, false)));
+                spec ->
+                        prefixErrorWithVmName(
+                                spec, specs, () -> plan(spec, requestedSpecs, false)));
     }
 
     List<VmView> createStopped(List<VmSpec> requestedSpecs) {
@@ -230,7 +233,8 @@ record VmCreationHandler(
                 .withDefaultNetworkRefresh(
                         Optional.of(true)
                                 .filter(_ ->
-                                        reader.clusterVersion() >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
+                                        reader.clusterVersion()
+                                                >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
     }
 
     /**
@@ -278,8 +282,9 @@ record VmCreationHandler(
 
     /**
      * Validates a specification and fills in missing disk formats.
+     *
      * @param specForServers the specification that the servers check. It omits images that the VM
-     * no longer reads.
+     *     no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         requireNoConflicts(spec, batch);
@@ -381,8 +386,7 @@ record VmCreationHandler(
             // validation.
             var existing = lookUp(spec.name()).orElseThrow(() -> e);
             return Responses.json(
-                    200,
-                    execute(planForExisting(existing, spec, ifMissing), false, diskReuse));
+                    200, execute(planForExisting(existing, spec, ifMissing), false, diskReuse));
         }
     }
 
@@ -434,7 +438,8 @@ record VmCreationHandler(
     private VmView toVmView(ValidatedSpec validated, VmState state) {
         var view = VmView.of(validated.spec().name(), state, reader.view());
         boolean hasOrphanedDisks =
-                state instanceof Present present && !present.vm().diskHistory().orphanedDisks().isEmpty();
+                state instanceof Present present
+                        && !present.vm().diskHistory().orphanedDisks().isEmpty();
         var diskWarnings =
                 hasOrphanedDisks
                         ? DiskReuse.unusedDisksWarning(state, queries.diskFiles()).stream()
@@ -448,7 +453,8 @@ record VmCreationHandler(
     }
 
     private List<VmView> createBatch(List<Plan> plans, boolean start, DiskReuse diskReuse) {
-        var creations = HandlerGroup.runAllToCompletion(plans, plan -> execute(plan, false, diskReuse));
+        var creations =
+                HandlerGroup.runAllToCompletion(plans, plan -> execute(plan, false, diskReuse));
         try {
             creations.forEach(HandlerGroup::await);
         } catch (RuntimeException e) {
@@ -491,7 +497,8 @@ record VmCreationHandler(
             }
         }
         var deletions =
-                HandlerGroup.runAllToCompletion(createdVms, name -> sender.send(name, new VmInput.Delete(true)));
+                HandlerGroup.runAllToCompletion(
+                        createdVms, name -> sender.send(name, new VmInput.Delete(true)));
         var undeletedVms =
                 IntStream.range(0, createdVms.size())
                         .filter(i -> deletions.get(i).isCompletedExceptionally())

@@ -106,7 +106,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 this.<ServerQueryHandler.LockstepStatisticsResponse>askLockstepPrimary(
                         state,
                         replyTo ->
-                                new ServerQueryHandler.GetLockstepStatistics(state.name(), replyTo));
+                                new ServerQueryHandler.GetLockstepStatistics(
+                                        state.name(), replyTo));
         return reply.flatMap(ServerQueryHandler.LockstepStatisticsResponse::statistics);
     }
 
@@ -180,7 +181,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 HandlerGroup.await(
                         servers.<ServerQueryHandler.ConsoleRead>askEach(
                                 servers.reachableServers(),
-                                replyTo -> new ServerQueryHandler.ReadConsole(state.name(), replyTo),
+                                replyTo ->
+                                        new ServerQueryHandler.ReadConsole(state.name(), replyTo),
                                 CONSOLE_TIMEOUT));
         var logs = new HashMap<ServerName, ConsoleLog>();
         replies.forEach((server, reply) -> reply.log().ifPresent(log -> logs.put(server, log)));
@@ -192,7 +194,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
      * a longer timeout, because the server must first wait for the guest to freeze its file
      * systems.
      */
-    public CompletionStage<Reply<RemoteStreams>> openGuestStreams(Present state, GuestEndpoint endpoint) {
+    public CompletionStage<Reply<RemoteStreams>> openGuestStreams(
+            Present state, GuestEndpoint endpoint) {
         var name = state.name();
         var replicaId =
                 ReplicaIds.current(state)

@@ -94,21 +94,31 @@ public final class VmResource {
         routes.on("listVms", request -> resourceFor.apply(request).list(request));
         routes.on(
                 "createVm", request -> resourceFor.apply(request).creationHandler.create(request));
-        routes.on("changeNamedVm", request -> resourceFor.apply(request).replaceSpecOfVmNamedInBody(request));
-        routes.onWithPathParameter("showVm", (vm, request) -> resourceFor.apply(request).show(vm, request));
-        routes.onWithPathParameter("changeVm", (vm, request) -> resourceFor.apply(request).replaceSpec(vm, request));
-        routes.onWithPathParameter("adjustVm", (vm, request) -> resourceFor.apply(request).patchSpec(vm, request));
-        routes.onWithPathParameter("deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
-        routes.onWithPathParameter("startVm", (vm, request) -> resourceFor.apply(request).start(vm, request));
-        routes.onWithPathParameter("stopVm", (vm, request) -> resourceFor.apply(request).stop(vm, request));
+        routes.on(
+                "changeNamedVm",
+                request -> resourceFor.apply(request).replaceSpecOfVmNamedInBody(request));
+        routes.onWithPathParameter(
+                "showVm", (vm, request) -> resourceFor.apply(request).show(vm, request));
+        routes.onWithPathParameter(
+                "changeVm", (vm, request) -> resourceFor.apply(request).replaceSpec(vm, request));
+        routes.onWithPathParameter(
+                "adjustVm", (vm, request) -> resourceFor.apply(request).patchSpec(vm, request));
+        routes.onWithPathParameter(
+                "deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
+        routes.onWithPathParameter(
+                "startVm", (vm, request) -> resourceFor.apply(request).start(vm, request));
+        routes.onWithPathParameter(
+                "stopVm", (vm, request) -> resourceFor.apply(request).stop(vm, request));
         routes.onWithPathParameter(
                 "protectVm",
                 (vm, request) -> resourceFor.apply(request).setProtectionLevel(vm, request));
-        routes.onWithPathParameter("rebootVm", (vm, request) -> resourceFor.apply(request).reboot(vm, request));
+        routes.onWithPathParameter(
+                "rebootVm", (vm, request) -> resourceFor.apply(request).reboot(vm, request));
         routes.onWithPathParameter(
                 "switchOverVm",
                 (vm, request) -> resourceFor.apply(request).switchover(vm, request));
-        routes.onWithPathParameter("moveVm", (vm, request) -> resourceFor.apply(request).migrate(vm, request));
+        routes.onWithPathParameter(
+                "moveVm", (vm, request) -> resourceFor.apply(request).migrate(vm, request));
         routes.onWithPathParameter(
                 "insertMedium",
                 (vm, request) ->
@@ -146,7 +156,9 @@ public final class VmResource {
         var clusterView = reader.view().withEstimates(progress);
         return Responses.json(
                 200,
-                vms.stream().map(vm -> VmView.of(vm, clusterView).withTransferFrom(transfers)).toList(),
+                vms.stream()
+                        .map(vm -> VmView.of(vm, clusterView).withTransferFrom(transfers))
+                        .toList(),
                 Responses.freshnessHeader(reader.isCaughtUp()));
     }
 
@@ -173,7 +185,11 @@ public final class VmResource {
                                 HandlerGroup.await(statisticsFuture),
                                 Optional.of(isUpToDate))
                         .withTransferFrom(HandlerGroup.await(transfersFuture));
-        vmView = vmView.primary().flatMap(reader::latestReportOf).map(vmView::withProblemsFrom).orElse(vmView);
+        vmView =
+                vmView.primary()
+                        .flatMap(reader::latestReportOf)
+                        .map(vmView::withProblemsFrom)
+                        .orElse(vmView);
         return HandlerGroup.await(clockLagFuture).map(vmView::withClockLag).orElse(vmView);
     }
 
@@ -181,7 +197,9 @@ public final class VmResource {
         QueryParameters.parseAndValidate(request);
         var vm = lookUpExisting(parseName(name));
         return Responses.json(
-                200, FailoverView.listFor(vm.state().vm()), Responses.freshnessHeader(vm.isUpToDate()));
+                200,
+                FailoverView.listFor(vm.state().vm()),
+                Responses.freshnessHeader(vm.isUpToDate()));
     }
 
     /**
@@ -258,7 +276,9 @@ public final class VmResource {
         refuseIfDiskIsInUse(parseName(name));
         return submitAndRespond(
                 name,
-                driveName.isPresent() ? new VmInput.StartFromCd(driveName.get()) : new VmInput.Start());
+                driveName.isPresent()
+                        ? new VmInput.StartFromCd(driveName.get())
+                        : new VmInput.Start());
     }
 
     /**
@@ -286,7 +306,9 @@ public final class VmResource {
 
     private HttpResponse stop(String name, HttpRequest request) {
         return submitAndRespond(
-                name, new VmInput.Stop(QueryParameters.parseAndValidate(request, "kill").flag("kill", false)));
+                name,
+                new VmInput.Stop(
+                        QueryParameters.parseAndValidate(request, "kill").flag("kill", false)));
     }
 
     private HttpResponse reboot(String name, HttpRequest request) {
@@ -312,14 +334,16 @@ public final class VmResource {
         }
         return submitAndRespond(
                 name,
-                new VmInput.Delete(QueryParameters.parseAndValidate(request, "force").flag("force", false)));
+                new VmInput.Delete(
+                        QueryParameters.parseAndValidate(request, "force").flag("force", false)));
     }
 
     private HttpResponse setProtectionLevel(String name, HttpRequest request) {
         return submitAndRespond(
                 name,
                 new VmInput.SetProtectionLevel(
-                        QueryParameters.parseAndValidate(request, "level").requiredChoice("level", EnumChoice.LEVEL)));
+                        QueryParameters.parseAndValidate(request, "level")
+                                .requiredChoice("level", EnumChoice.LEVEL)));
     }
 
     private HttpResponse switchover(String name, HttpRequest request) {

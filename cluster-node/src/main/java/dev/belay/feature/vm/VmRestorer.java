@@ -39,12 +39,16 @@ public final class VmRestorer {
      * @param savedSpec the backup's specification, including the paths of the backup's disk images
      * @return a warning if the revert detaches disks
      */
-    public Optional<String> revert(VmState.Present state, ObjectNode savedSpec, long restoredBytes) {
+    public Optional<String> revert(
+            VmState.Present state, ObjectNode savedSpec, long restoredBytes) {
         var currentSpec = state.spec();
         var spec =
                 revertedSpec(currentSpec, SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
         requireSameDisksIfAdopted(currentSpec, spec);
-        creationHandler.backupPins().withPinned(List.of(spec), () -> validateAndCommitRevert(state, spec, restoredBytes));
+        creationHandler
+                .backupPins()
+                .withPinned(
+                        List.of(spec), () -> validateAndCommitRevert(state, spec, restoredBytes));
         return ReplacedDisks.detachWarning(currentSpec, spec);
     }
 
@@ -61,7 +65,8 @@ public final class VmRestorer {
         }
     }
 
-    private VmState validateAndCommitRevert(VmState.Present state, VmSpec spec, long restoredBytes) {
+    private VmState validateAndCommitRevert(
+            VmState.Present state, VmSpec spec, long restoredBytes) {
         var currentSpec = state.spec();
         // Check first that all nodes support the specification, because the preflight check sends
         // it to other nodes.

@@ -43,6 +43,7 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON always contains every field, with null for absent values.
+ *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
  * @param progress the progress of the sync to the secondary
@@ -52,7 +53,7 @@ import java.util.Optional;
  * @param epoch the number of the VM's latest instance
  * @param problem the VM's current problem, or the reason why it stopped
  * @param current whether the state is up to date: true if it comes directly from the VM's entity
- * (the actor that owns the state), false if it may be stale, and empty if this was not checked
+ *     (the actor that owns the state), false if it may be stale, and empty if this was not checked
  * @param failovers the total number of failovers, excluding planned migrations
  * @param failures the number of consecutive failures
  * @param warnings any warnings about the client's request

@@ -149,8 +149,10 @@ final class DiskCopier {
         bytesOfStartedSteps += stepBytes;
         return fraction -> {
             monitor.checkNotAborted();
-            var byteProgress = new ByteProgress(bytesBefore + (long) (fraction * stepBytes), totalBytes);
-            progressStream.reportBytes(Math.min(MAX_PERCENT, byteProgress.percent()), byteProgress.done(), totalBytes);
+            var byteProgress =
+                    new ByteProgress(bytesBefore + (long) (fraction * stepBytes), totalBytes);
+            progressStream.reportBytes(
+                    Math.min(MAX_PERCENT, byteProgress.percent()), byteProgress.done(), totalBytes);
         };
     }
 

@@ -93,9 +93,11 @@ final class EsxiDeltaReader {
      * Copies the grains of one table. Consecutive grains are copied together if they are also
      * adjacent in the file.
      */
-    private void copyGrains(ByteBuffer table, long tableDiskOffset, byte[] buffer, VhdxReader.Sink sink)
+    private void copyGrains(
+            ByteBuffer table, long tableDiskOffset, byte[] buffer, VhdxReader.Sink sink)
             throws IOException {
-        long grainCount = Math.min(GRAINS_PER_TABLE, Math.ceilDiv(virtualSize - tableDiskOffset, grainBytes));
+        long grainCount =
+                Math.min(GRAINS_PER_TABLE, Math.ceilDiv(virtualSize - tableDiskOffset, grainBytes));
         int nextGrain = 0;
         while (nextGrain < grainCount) {
             long diskOffset = tableDiskOffset + (long) nextGrain * grainBytes;

@@ -19,6 +19,7 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
 
     /**
      * A checksum from the manifest.
+     *
      * @param shaVariant 1, 256 or 512
      */
     record ExpectedDigest(String shaVariant, String hex) {}

@@ -86,10 +86,11 @@ record ImageChain(List<Layer> layers) {
 
     /**
      * Opens an image and resolves its parents.
+     *
      * @param format the image format, or empty to probe it from the content. A probed image must be
-     * self-contained, because it could be a raw disk with a header forged by the guest.
+     *     self-contained, because it could be a raw disk with a header forged by the guest.
      * @param directory the directory that may contain parents and extents; if empty, the image must
-     * be self-contained
+     *     be self-contained
      */
     static ImageChain of(
             QemuSettings settings,
@@ -233,7 +234,9 @@ record ImageChain(List<Layer> layers) {
             var reference = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
             var match =
                     directory.isPresent()
-                            ? directory.get().find(reference, VmExport.parentDirectory(child.path()))
+                            ? directory
+                                    .get()
+                                    .find(reference, VmExport.parentDirectory(child.path()))
                             : Optional.<Path>empty();
             if (match.isPresent()) {
                 return FileSlice.of(match.get());

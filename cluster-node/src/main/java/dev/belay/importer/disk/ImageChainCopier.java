@@ -118,7 +118,9 @@ final class ImageChainCopier {
                         .withArgs("-O", "raw", qemuFilename(), target.toString());
         requireSuccess(
                 command.toTool()
-                        .run(status -> progress.accept(status.processedBytes(baseBytes) / totalWorkBytes)));
+                        .run(status ->
+                                progress.accept(
+                                        status.processedBytes(baseBytes) / totalWorkBytes)));
         long bytesDone = baseBytes;
         for (var delta : deltas.reversed()) {
             try (var writer = new RawDiskWriter(target, monitor)) {
@@ -133,7 +135,8 @@ final class ImageChainCopier {
                                     writer.write(offsetAndSlice.getKey() + offset, data, length),
                             fraction ->
                                     progress.accept(
-                                            (bytesBefore + fraction * slice.length()) / totalWorkBytes));
+                                            (bytesBefore + fraction * slice.length())
+                                                    / totalWorkBytes));
                     bytesDone += slice.length();
                 }
             }

@@ -61,8 +61,9 @@ public final class ImportPlan {
 
     /**
      * Plans the import of the export at {@code path}.
+     *
      * @param diskOverrides the files given with {@code --disk}, by disk ID. If there is only one
-     * disk, the ID may be empty.
+     *     disk, the ID may be empty.
      */
     static ImportPlan of(
             QemuSettings settings,
@@ -79,7 +80,8 @@ public final class ImportPlan {
         }
         var export = VmExport.open(path);
         var plan =
-                new ImportPlan(settings, export, VmMapping.ofAll(export.parseVms(), options, bridges));
+                new ImportPlan(
+                        settings, export, VmMapping.ofAll(export.parseVms(), options, bridges));
         var diskIds =
                 plan.vms.stream()
                         .flatMap(vm -> vm.sourceDisks().stream())
@@ -141,7 +143,14 @@ public final class ImportPlan {
             validatorFor(vm).checkContent(disk, chain);
         }
         validatorFor(vm).registerUse(disk, source);
-        disks.add(new Disk(vm.name(), vm.disks().get(index), disk, source, sizeBytes, validatorFor(vm)));
+        disks.add(
+                new Disk(
+                        vm.name(),
+                        vm.disks().get(index),
+                        disk,
+                        source,
+                        sizeBytes,
+                        validatorFor(vm)));
     }
 
     /**
@@ -193,10 +202,14 @@ public final class ImportPlan {
      * copied.
      */
     public VmSpec specWithEmptyDisks(VmMapping vm) {
-        return specWithDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.sizeBytes()))));
+        return specWithDisks(
+                vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.sizeBytes()))));
     }
 
-    /** Returns the final specification, whose disks refer to the files written by {@link #copyDisks}. */
+    /**
+     * Returns the final specification, whose disks refer to the files written by {@link
+     * #copyDisks}.
+     */
     public VmSpec specWithCopiedDisks(VmMapping vm, Path directory) {
         return specWithDisks(
                 vm,
@@ -231,7 +244,8 @@ public final class ImportPlan {
      * Writes each disk to a raw file and flushes it. On failure, the caller must delete the
      * directory.
      */
-    void copyDisks(Path directory, ImportMonitor monitor, ProgressStream progress) throws IOException {
+    void copyDisks(Path directory, ImportMonitor monitor, ProgressStream progress)
+            throws IOException {
         new DiskCopier(settings, export, disks, directory, monitor, progress).run();
     }
 }

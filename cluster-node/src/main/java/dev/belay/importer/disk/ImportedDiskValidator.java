@@ -49,8 +49,11 @@ final class ImportedDiskValidator {
     void registerUse(ForeignVm.Disk disk, DiskSource source) {
         if (source instanceof DiskSource.Image(var chain)) {
             for (var layer : chain.layers()) {
-                var parentReference = Optional.of(layer.reference()).filter(_ -> !layer.equals(chain.top()));
-                layer.files().forEach(file -> registerUse(file, new FileUse(disk.id(), parentReference)));
+                var parentReference =
+                        Optional.of(layer.reference()).filter(_ -> !layer.equals(chain.top()));
+                layer.files()
+                        .forEach(
+                                file -> registerUse(file, new FileUse(disk.id(), parentReference)));
             }
         } else {
             source.files()

@@ -11,6 +11,7 @@ import java.util.Optional;
  * Resolves file references within the directory of an exported VM. References must stay inside that
  * directory. Otherwise, an untrusted VM description or disk image could expose any file on this
  * server, including another VM's disk.
+ *
  * @param root the directory, with symbolic links resolved
  */
 record SourceDirectory(Path root) {
@@ -19,10 +20,11 @@ record SourceDirectory(Path root) {
     /**
      * Finds a referenced file. If the path does not exist inside the root, it may be a path on the
      * exporting host, so this method looks for a file with the same name instead.
+     *
      * @param base the directory against which a relative reference is resolved
      * @return the real path of the file; empty if it is not found
      * @throws ImportException if the match is not a regular file inside the root, or if there is no
-     * match and a relative path leads outside the root
+     *     match and a relative path leads outside the root
      */
     Optional<Path> find(String reference, Path base) throws IOException {
         var unixPath = reference.replace('\\', '/');

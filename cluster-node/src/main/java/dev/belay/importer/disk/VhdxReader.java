@@ -86,7 +86,8 @@ final class VhdxReader {
         blockSize = parameters.getInt(0);
         sectorSize =
                 read(metadataOffset + requireEntry(items, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
-        diskSize = read(metadataOffset + requireEntry(items, DISK_SIZE_GUID).offset(), 8).getLong(0);
+        diskSize =
+                read(metadataOffset + requireEntry(items, DISK_SIZE_GUID).offset(), 8).getLong(0);
         if (Integer.bitCount(blockSize) != 1
                 || blockSize < MIB
                 || blockSize > 256 * MIB

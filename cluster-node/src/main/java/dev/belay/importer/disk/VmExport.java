@@ -42,6 +42,7 @@ final class VmExport {
 
     /** The description file, or the archive that contains the description. */
     private final Path file;
+
     private final SourceDirectory directory;
 
     /** Empty unless this is an OVA. */
@@ -204,7 +205,8 @@ final class VmExport {
                 break;
             }
             var chunk = nextChunk.get();
-            if (!chunks.isEmpty() && new String(chunk.readFirstBytes(4), ISO_8859_1).equals("KDMV")) {
+            if (!chunks.isEmpty()
+                    && new String(chunk.readFirstBytes(4), ISO_8859_1).equals("KDMV")) {
                 throw new ImportException(
                         "%s is a disk of its own, not a chunk.".formatted(chunk.name()),
                         "Delete the VM's snapshots, and export it again.");
@@ -288,7 +290,10 @@ final class VmExport {
         if (matchingManifest.isPresent()) {
             return List.of(matchingManifest.get());
         }
-        Set<String> names = isOva() ? ovaMembers.keySet() : listFileNames(parentDirectory(file), "*.{mf,MF,ovf}");
+        Set<String> names =
+                isOva()
+                        ? ovaMembers.keySet()
+                        : listFileNames(parentDirectory(file), "*.{mf,MF,ovf}");
         var manifests = new ArrayList<FileSlice>();
         for (var candidate : names) {
             var ovfName = candidate.replaceFirst("(?i)[.]mf$", ".ovf");

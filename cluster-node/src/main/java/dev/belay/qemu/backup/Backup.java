@@ -83,6 +83,7 @@ public final class Backup {
     /**
      * Starts a backup, and returns once the state of the disks has been captured. Call this on a
      * platform thread, because unresponsive backup storage can block the thread indefinitely.
+     *
      * @param onEarlyFailure runs if this method fails before the source has been located
      */
     public static Backup start(
@@ -146,7 +147,8 @@ public final class Backup {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
         if (isTargetInDisksDirectory()) {
             Threads.daemon("backup-space")
-                    .start(() -> SnapshotHandle.watchFreeSpace(settings, workerExited, this::abort));
+                    .start(() ->
+                            SnapshotHandle.watchFreeSpace(settings, workerExited, this::abort));
         }
         try (var acquiredSlot = acquireSlot(queue)) {
             queueSlot.complete(acquiredSlot);
@@ -250,7 +252,8 @@ public final class Backup {
 
     private void copy(Map<String, RawDisk> disks) throws IOException {
         try {
-            new BackupDiskCopier(settings, writer, reporter, this::recordProgressAndCheckSource).run(disks);
+            new BackupDiskCopier(settings, writer, reporter, this::recordProgressAndCheckSource)
+                    .run(disks);
         } catch (HypervisorException e) {
             recordProgressAndCheckSource();
             source.diagnoseCopyFailure().ifPresent(this::abort);
@@ -266,7 +269,8 @@ public final class Backup {
                         "mountPoint", mount.mountPoint(),
                         "fileSystem", mount.fileSystem(),
                         "removed", pruneResult.removed());
-        var warning = pruneResult.warnings().stream().limit(MAX_WARNINGS).reduce((a, b) -> a + "; " + b);
+        var warning =
+                pruneResult.warnings().stream().limit(MAX_WARNINGS).reduce((a, b) -> a + "; " + b);
         reporter.send(ProgressLine.succeeded(result).withWarning(warning));
     }
 

@@ -49,7 +49,8 @@ final class BackupImages {
             throws IOException {
         var convert =
                 qemuImg("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
-                        .withArgs("-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
+                        .withArgs(
+                                "-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
         run(
                 convert.toTool(),
                 status -> progress.accept(status.processedBytes(dataMap.dataBytes())));
@@ -63,6 +64,7 @@ final class BackupImages {
      * earlier image. Rebasing compares the disk with that image, and copies the differences into
      * the overlay. A temporary {@link ChunkOverlayImage} makes the comparison skip chunks that are
      * empty in both.
+     *
      * @param base the path of the earlier image, relative to the new file's directory
      * @return whether anything differs
      */
@@ -72,10 +74,15 @@ final class BackupImages {
         var baseMap = readDataMap(target.resolveSibling(base).toString(), "qcow2");
         var chunksToCompare = dataMap.union(baseMap);
         long bytesToCompare =
-                Math.clamp((long) chunksToCompare.cardinality() << DataMap.CHUNK_BITS, 1, dataMap.imageSize());
+                Math.clamp(
+                        (long) chunksToCompare.cardinality() << DataMap.CHUNK_BITS,
+                        1,
+                        dataMap.imageSize());
         var chunkOverlayFile = Path.of(target + ".ranges.qcow2");
         try {
-            var source = ChunkOverlayImage.write(chunkOverlayFile, disk, dataMap.imageSize(), chunksToCompare, base);
+            var source =
+                    ChunkOverlayImage.write(
+                            chunkOverlayFile, disk, dataMap.imageSize(), chunksToCompare, base);
             // Guests write 4 KiB blocks. With larger qcow2 clusters, unchanged neighboring blocks
             // would be saved too.
             var options =
@@ -85,7 +92,11 @@ final class BackupImages {
                                     : "");
             var create =
                     qemuImg("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
-                            .withArgs("-b", source, target.toString(), Long.toString(dataMap.imageSize()));
+                            .withArgs(
+                                    "-b",
+                                    source,
+                                    target.toString(),
+                                    Long.toString(dataMap.imageSize()));
             run(create.toTool(), _ -> {});
             long emptyImageBytes = Files.size(target);
             run(
@@ -102,7 +113,8 @@ final class BackupImages {
                                                 / bytesToCompare);
                         progress.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
-            return Files.size(target) > emptyImageBytes || baseMap.imageSize() != dataMap.imageSize();
+            return Files.size(target) > emptyImageBytes
+                    || baseMap.imageSize() != dataMap.imageSize();
         } finally {
             Files.deleteIfExists(chunkOverlayFile);
         }

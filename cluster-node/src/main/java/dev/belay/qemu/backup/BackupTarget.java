@@ -22,13 +22,15 @@ final class BackupTarget {
 
     /**
      * A mounted file system.
+     *
      * @param fileSystem the type and source; for a bind mount, also the mounted subdirectory
      */
     record Mount(String mountPoint, String fileSystem) {
         /**
          * Finds the mount that contains a symlink-free path.
+         *
          * @param mountInfo the lines of /proc/self/mountinfo. Field 3 is the mounted subdirectory,
-         * field 4 is the mount point, and the type and source follow a "-".
+         *     field 4 is the mount point, and the type and source follow a "-".
          */
         static Mount of(Path path, List<String> mountInfo) {
             var bestMatch = new Mount("/", "unknown");

@@ -40,12 +40,15 @@ final class ChunkOverlayImage {
     /**
      * Writes the image, and returns the {@code json:} file name to pass to qemu-img.
      *
-     * @param earlierBackup the path of the earlier backup's image, relative to the new file's directory
+     * @param earlierBackup the path of the earlier backup's image, relative to the new file's
+     *     directory
      */
-    static String write(Path file, RawDisk disk, long diskBytes, BitSet selectedChunks, Path earlierBackup)
+    static String write(
+            Path file, RawDisk disk, long diskBytes, BitSet selectedChunks, Path earlierBackup)
             throws IOException {
         int l2TableCount =
-                Math.toIntExact(Math.ceilDiv(diskBytes, CLUSTER_BYTES * (CLUSTER_BYTES / Long.BYTES)));
+                Math.toIntExact(
+                        Math.ceilDiv(diskBytes, CLUSTER_BYTES * (CLUSTER_BYTES / Long.BYTES)));
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(0);
             out.write(header(diskBytes, l2TableCount, earlierBackup));
@@ -60,7 +63,8 @@ final class ChunkOverlayImage {
                     firstChunk += ENTRIES_PER_WRITE) {
                 entries.clear();
                 for (int chunk = firstChunk; entries.hasRemaining(); chunk++) {
-                    entries.putLong(selectedChunks.get(chunk) ? IN_USE_FLAG | (chunk * CLUSTER_BYTES) : 0);
+                    entries.putLong(
+                            selectedChunks.get(chunk) ? IN_USE_FLAG | (chunk * CLUSTER_BYTES) : 0);
                 }
                 out.write(entries.array());
             }

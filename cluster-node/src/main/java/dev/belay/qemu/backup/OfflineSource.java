@@ -25,6 +25,7 @@ public final class OfflineSource implements BackupSource {
     /**
      * Records the files' attributes, to detect later changes. The caller must ensure that no
      * process has the files open.
+     *
      * @param files the disk files by disk name
      */
     public OfflineSource(Map<String, Path> files, int vmPriority, Runnable onRelease)

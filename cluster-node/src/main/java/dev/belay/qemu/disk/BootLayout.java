@@ -43,7 +43,8 @@ public enum BootLayout {
             try {
                 var result =
                         QemuImgCommand.of(settings, "dd", "-U", "-f", format, "-O", "raw")
-                                .withArgs("bs=" + HEAD_BYTES, "count=1", "if=" + image, "of=" + head)
+                                .withArgs(
+                                        "bs=" + HEAD_BYTES, "count=1", "if=" + image, "of=" + head)
                                 .run(settings.timeout());
                 return result.isSuccess() ? of(Files.readAllBytes(head)) : EITHER_OR_UNKNOWN;
             } finally {

@@ -47,7 +47,8 @@ public final class ChunkSet {
                     long from = firstChunk * chunkSize;
                     return new Range(
                             from,
-                            Math.min(diskSize, rangeEnd(firstChunk, maxGapChunks) * chunkSize) - from);
+                            Math.min(diskSize, rangeEnd(firstChunk, maxGapChunks) * chunkSize)
+                                    - from);
                 });
     }
 

@@ -120,8 +120,9 @@ public final class DiskChecksums implements AutoCloseable {
     /**
      * Hashes the file, using the same cache mode as the QEMU storage daemon. If the daemon writes
      * to a chunk meanwhile, that chunk's hash is meaningless.
+     *
      * @param key the hash key, which also selects the algorithm (XXH64 or MD5). Both servers must
-     * use the same key, and must not reuse it for other copies. See {@link ChunkHash}.
+     *     use the same key, and must not reuse it for other copies. See {@link ChunkHash}.
      */
     public static DiskChecksums of(Path path, long key, ProgressListener listener)
             throws IOException {
@@ -187,7 +188,8 @@ public final class DiskChecksums implements AutoCloseable {
                 try {
                     hashes.put(
                             index * HASH_BYTES,
-                            awaitWithProgress(nextHash, () -> listener.onProgress(doneBytes, totalBytes)));
+                            awaitWithProgress(
+                                    nextHash, () -> listener.onProgress(doneBytes, totalBytes)));
                 } catch (IOException e) {
                     if (!tolerateReadErrors || nextHash.state() != Future.State.FAILED) {
                         throw new IOException(
@@ -204,7 +206,8 @@ public final class DiskChecksums implements AutoCloseable {
      * Waits for the result while reporting progress, so that the caller can cancel the work or
      * detect a stall.
      */
-    private static <T> T awaitWithProgress(Future<T> result, Await.Step reportProgress) throws IOException {
+    private static <T> T awaitWithProgress(Future<T> result, Await.Step reportProgress)
+            throws IOException {
         while (true) {
             try {
                 return result.get(REPORT_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
@@ -240,8 +243,8 @@ public final class DiskChecksums implements AutoCloseable {
         }
     }
 
-    private static byte[] hashRange(FileChannel file, Range range, ByteBuffer buffer, ChunkHash hash)
-            throws IOException {
+    private static byte[] hashRange(
+            FileChannel file, Range range, ByteBuffer buffer, ChunkHash hash) throws IOException {
         for (long position = range.from(); position < range.end(); ) {
             buffer.clear();
             if (file.read(buffer, position) <= 0) {

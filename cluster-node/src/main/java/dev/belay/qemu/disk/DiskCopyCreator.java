@@ -97,7 +97,8 @@ final class DiskCopyCreator {
             var image = disk.path().get();
             qemuImg.requireNotTruncated(disk);
             long dataBytes = qemuImg.dataBytes(disk, image);
-            monitor.runWhenAdmitted(dataBytes, () -> copyImage(disk, image, dataBytes, partialFile));
+            monitor.runWhenAdmitted(
+                    dataBytes, () -> copyImage(disk, image, dataBytes, partialFile));
         }
         enlargeFile(partialFile, disk);
         Files.move(partialFile, diskFile, StandardCopyOption.ATOMIC_MOVE);
@@ -107,7 +108,8 @@ final class DiskCopyCreator {
     /**
      * Copies an image. If the image is part of a backup, its checksums are verified in parallel.
      */
-    private void copyImage(DiskSpec disk, String image, long dataBytes, Path target) throws IOException {
+    private void copyImage(DiskSpec disk, String image, long dataBytes, Path target)
+            throws IOException {
         try (var verification =
                 new BackgroundVerification(
                         progress -> BackupVerification.verifyImage(Path.of(image), progress))) {

@@ -227,7 +227,8 @@ public final class DiskCopyFiles {
      * Merges any overlays and returns the disk files of a stopped VM, by disk name. The caller must
      * ensure that none of the VM's processes is running on this server.
      */
-    public Map<String, Path> prepareOfflineFiles(VmSpec spec, DiskHistory history) throws IOException {
+    public Map<String, Path> prepareOfflineFiles(VmSpec spec, DiskHistory history)
+            throws IOException {
         var vm = spec.name();
         var files =
                 mirroredDisks(spec).stream()
@@ -235,8 +236,7 @@ public final class DiskCopyFiles {
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.ownsDirectory(vm, history)
                 || Files.exists(paths.rollbackFile(vm))
-                || marker.filter(current -> current.kind() != Marker.Kind.OVERLAID)
-                        .isPresent()
+                || marker.filter(current -> current.kind() != Marker.Kind.OVERLAID).isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
                     "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added or inherited disks appear there at the next start. See: belay vm disks %2$s"
@@ -310,6 +310,7 @@ public final class DiskCopyFiles {
      *
      * <p>This method throws if the copies were already synced for this or a later epoch. Such
      * copies might hold the VM's latest data.
+     *
      * @return the resync base, or empty if the copies are new or their base is unknown
      */
     Optional<Epoch> prepareForSync(
@@ -413,8 +414,7 @@ public final class DiskCopyFiles {
     private void mergeOverlaysOfDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var names = disks.stream().map(DiskSpec::name).toList();
         var marker = markers.readMarker(vm);
-        if (marker.filter(current -> current.kind() == Marker.Kind.OVERLAID)
-                .isPresent()) {
+        if (marker.filter(current -> current.kind() == Marker.Kind.OVERLAID).isPresent()) {
             for (var disk : marker.get().disks()) {
                 if (!names.contains(disk)) {
                     mergeOverlays(vm, disk, marker.get().epoch());
@@ -466,8 +466,7 @@ public final class DiskCopyFiles {
     private List<String> unmergedDisks(VmName vm, Epoch epoch) throws IOException {
         return markers.readMarker(vm)
                 .filter(current ->
-                        current.kind() == Marker.Kind.OVERLAID
-                                && current.epoch().equals(epoch))
+                        current.kind() == Marker.Kind.OVERLAID && current.epoch().equals(epoch))
                 .map(Marker::disks)
                 .orElse(List.of());
     }

@@ -37,6 +37,7 @@ final class DiskCopyMarkers {
     /**
      * Records that some copies are in one of the special states of {@link Kind}. The marker is
      * written before the copies enter the state, and removed after they have left it.
+     *
      * @param disks the names of the affected disks
      */
     record Marker(Kind kind, Epoch epoch, List<String> disks) {
@@ -157,13 +158,14 @@ final class DiskCopyMarkers {
     /**
      * The starting point of an incremental resync. Every write that was acknowledged before
      * replication stopped is either in the local copies, or tracked by the primary for resending.
+     *
      * @param epoch the epoch of the mirror or secondary that received the writes
      * @param bootId this server's boot ID when the record was written; a reboot may lose unflushed
-     * data
+     *     data
      * @param contentFingerprints the files' fingerprints after a final flush; if they still match,
-     * a reboot lost nothing
+     *     a reboot lost nothing
      * @param identityFingerprints the files' inodes, creation times and sizes when the initial sync
-     * became durable
+     *     became durable
      */
     private record ResyncBase(
             Epoch epoch,
@@ -251,8 +253,9 @@ final class DiskCopyMarkers {
     /**
      * Returns the epoch whose data the copies hold, or empty if the copies may have changed since
      * that epoch. Call this before the {@code FILLING} marker is written.
+     *
      * @param unflushedWritesTracked whether the primary can resend unflushed writes, which this
-     * server may have lost in a power failure
+     *     server may have lost in a power failure
      */
     Optional<Epoch> resyncBaseEpoch(VmName vm, boolean unflushedWritesTracked) throws IOException {
         if (readMarker(vm).isPresent()) {

@@ -147,7 +147,10 @@ public final class DiskCopySpace {
             return Optional.empty();
         }
         long neededBytes =
-                sizeBytes - (Files.exists(diskFile) ? qemuImg.allocatedBytes(disk.name(), diskFile) : 0);
+                sizeBytes
+                        - (Files.exists(diskFile)
+                                ? qemuImg.allocatedBytes(disk.name(), diskFile)
+                                : 0);
         long freeBytes = Files.getFileStore(directory).getUsableSpace();
         return neededBytes <= Math.max(0, freeBytes - SPARE_BYTES)
                 ? Optional.empty()

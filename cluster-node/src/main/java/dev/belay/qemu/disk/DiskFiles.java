@@ -151,13 +151,15 @@ public final class DiskFiles {
     public Map<Integer, Long> sizesOfDisksOpenedAfterMigration(VmSpec spec) {
         var qemuImg = new QemuImg(settings);
         return indexesOpenedAfterMigration(spec).stream()
-                .collect(toMap(index -> index, index -> qemuImg.sizeBytes(spec.disks().get(index))));
+                .collect(
+                        toMap(index -> index, index -> qemuImg.sizeBytes(spec.disks().get(index))));
     }
 
     /**
      * Prepares the files into which a migration source copies the VM's disks.
+     *
      * @return the epoch of the data that is already in the files, if it can serve as the base of an
-     * incremental sync
+     *     incremental sync
      */
     public Optional<Epoch> prepareMigrationTarget(VmSpec spec, Epoch epoch, DiskHistory history)
             throws IOException {
@@ -168,6 +170,7 @@ public final class DiskFiles {
 
     /**
      * Prepares the disk copies and overlays of a lockstep secondary.
+     *
      * @return the base epoch, as for {@link #prepareMigrationTarget}
      */
     public Optional<Epoch> prepareSecondary(VmSpec spec, Epoch epoch, DiskHistory history)

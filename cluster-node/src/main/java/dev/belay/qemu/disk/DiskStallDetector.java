@@ -107,7 +107,10 @@ public final class DiskStallDetector {
                 log.warn(
                         "Storage at {} has not responded for {} ms",
                         directory,
-                        threshold.pollInterval().multipliedBy(threshold.missedPollLimit()).toMillis());
+                        threshold
+                                .pollInterval()
+                                .multipliedBy(threshold.missedPollLimit())
+                                .toMillis());
             }
             stallListener.accept(missedPolls >= threshold.missedPollLimit());
         }

@@ -182,7 +182,9 @@ final class FormerVmDisks {
 
     private void restoreSetAsideDirectory(VmName vm, DiskHistory history) throws IOException {
         for (var setAsideDirectory : paths.movedAsideDirectories(vm)) {
-            if (DiskCopyMarkers.firstEpoch(setAsideDirectory).filter(history::ownsDisksOfEpoch).isPresent()) {
+            if (DiskCopyMarkers.firstEpoch(setAsideDirectory)
+                    .filter(history::ownsDisksOfEpoch)
+                    .isPresent()) {
                 Files.move(setAsideDirectory, paths.directory(vm), StandardCopyOption.ATOMIC_MOVE);
                 DurableFile.force(paths.root());
                 log.info("{} is reusing the disks from {}", vm, setAsideDirectory);

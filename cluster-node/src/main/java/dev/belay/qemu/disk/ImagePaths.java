@@ -14,6 +14,7 @@ import java.util.Optional;
 /**
  * Maps cluster images (disk images and ISOs that are replicated to every server) to local files. VM
  * specifications refer to these images by name, because the path can differ from server to server.
+ *
  * @param uefi provides the initial UEFI variable store for Secure Boot
  */
 public record ImagePaths(Path root, UefiFiles uefi) {

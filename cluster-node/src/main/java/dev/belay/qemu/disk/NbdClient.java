@@ -206,7 +206,8 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
                 throw new IOException("the %s sent an invalid reply".formatted(description));
             }
             if (error != 0) {
-                throw new DiskErrorException("the %s failed with error %d".formatted(description, error));
+                throw new DiskErrorException(
+                        "the %s failed with error %d".formatted(description, error));
             }
             var data = new byte[length];
             in.readFully(data);

@@ -131,7 +131,8 @@ public final class QemuImg {
                             .withArgs(
                                     "-W",
                                     "-S",
-                                    Long.toString(minHoleBytes(neededBytes, sizeBytes(disk), freeBytes)))
+                                    Long.toString(
+                                            minHoleBytes(neededBytes, sizeBytes(disk), freeBytes)))
                             .withArgs("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
                             .withArgs(image, target.toString());
@@ -147,13 +148,15 @@ public final class QemuImg {
      * the copy would still fit into the free space in the worst case.
      */
     static long minHoleBytes(long dataBytes, long diskBytes, long freeBytes) {
-        long worstCaseBytes = Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / QCOW2_CLUSTER_BYTES));
+        long worstCaseBytes =
+                Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / QCOW2_CLUSTER_BYTES));
         return worstCaseBytes <= freeBytes ? MIN_HOLE_BYTES : QCOW2_CLUSTER_BYTES;
     }
 
     /**
      * Creates an empty overlay. The overlay refers to its backing file by a relative name, so the
      * two files can be moved together.
+     *
      * @param backingFile a file in the overlay's directory
      */
     void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String backingFormat) {
@@ -192,11 +195,16 @@ public final class QemuImg {
         var commit =
                 QemuImgCommand.of(
                         settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
-        run("be merged with overlay " + overlay, diskName, commit.toTool(), overlay.toFile().length());
+        run(
+                "be merged with overlay " + overlay,
+                diskName,
+                commit.toTool(),
+                overlay.toFile().length());
     }
 
     /**
      * Runs the command and returns its output. Reports progress unless {@code totalBytes} is 0.
+     *
      * @param action completes the error message "Disk 'x' could not ..."
      */
     private String run(String action, String diskName, Tool tool, long totalBytes) {
@@ -207,7 +215,8 @@ public final class QemuImg {
                         monitor.checkCanceled();
                         if (totalBytes > 0) {
                             monitor.onProgress(
-                                    new ByteProgress(status.processedBytes(totalBytes), totalBytes));
+                                    new ByteProgress(
+                                            status.processedBytes(totalBytes), totalBytes));
                         }
                     });
         } catch (IOException e) {
@@ -215,7 +224,8 @@ public final class QemuImg {
         }
         if (!result.isSuccess()) {
             throw new HypervisorException(
-                    "Disk '" + diskName + "' could not " + action + ": " + result.errorMessage(), true);
+                    "Disk '" + diskName + "' could not " + action + ": " + result.errorMessage(),
+                    true);
         }
         return result.output();
     }

@@ -52,6 +52,7 @@ public final class TpmSlots {
      * Returns the saved state, or empty if no save was ever completed. An all-zero second slot
      * shows that no save was completed, because the first save on a new disk ends by writing that
      * slot.
+     *
      * @param content the first bytes of the disk, which contain the slots
      * @throws IOException if a state was saved, but no slot is intact
      */

@@ -77,6 +77,7 @@ final class UefiVariables {
     /**
      * Returns the store with the missing certificates added. If any are added, variables that are
      * marked as deleted are also dropped.
+     *
      * @throws IllegalArgumentException if the store is malformed or full
      */
     static byte[] addCertificates(byte[] flashImage) throws IOException {

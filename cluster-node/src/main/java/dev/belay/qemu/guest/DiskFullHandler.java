@@ -40,8 +40,9 @@ public final class DiskFullHandler {
 
     /**
      * Creates the handler.
+     *
      * @param diskFileByIndex returns a disk's file by index, or empty if the file is on another
-     * server
+     *     server
      * @param resumeGuest resumes the guest, if that is currently allowed
      * @param waitListener receives the reason repeatedly while the guest waits
      */

@@ -21,6 +21,7 @@ public record GuestScreenshot(InputStream image) implements DataChannel {
 
     /**
      * Takes a screenshot.
+     *
      * @param accessGrants controls which files the sandboxed QEMU may access
      * @param file a temporary file for QEMU's output, which is deleted before this method returns
      */

@@ -15,6 +15,7 @@ public final class Autogroup {
      * few writes per second and rejects the others with EAGAIN. This method uses a stream so that
      * EAGAIN is thrown as an {@link IOException}. {@code Files.writeString} would treat EAGAIN as
      * an internal error.
+     *
      * @param file {@code /proc/PID/autogroup}
      */
     public static void setNice(Path file, int nice) throws IOException {

@@ -22,6 +22,7 @@ public final class FilterDelayEstimator {
      * lease, this method returns {@code minAllowance} instead. Without this fallback, a single slow
      * update could prevent all further updates. The fallback is safe, because the caller checks
      * after the update whether the allowance was sufficient.
+     *
      * @param remainingLease the longest time for which any filter entry may still pass traffic
      */
     public long allowance(long remainingLease) {

@@ -98,8 +98,8 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     }
 
     /**
-     * Returns true if a message from {@link #bootAndFindFailure} shows that KVM is broken. Other failures
-     * may be due to a lack of memory or CPU time.
+     * Returns true if a message from {@link #bootAndFindFailure} shows that KVM is broken. Other
+     * failures may be due to a lack of memory or CPU time.
      */
     public static boolean provesKvmIsBroken(String failure) {
         return failure.contains(NO_PROGRESS) || KVM_ERROR.matcher(failure).find();

@@ -28,7 +28,8 @@ final class MissingFieldDefaults extends BeanDeserializerModifier {
     private final transient Map<Class<?>, ObjectNode> defaultsByType;
 
     MissingFieldDefaults(ObjectMapper mapper, List<? extends Record> samples) {
-        this.defaultsByType = samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
+        this.defaultsByType =
+                samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
     }
 
     @Override

@@ -78,7 +78,8 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
         return expected.stream()
                 .filter(directory::startsWith)
                 .max(Comparator.comparingInt(Path::getNameCount))
-                .filter(mountPoint -> !mounted.contains(mountPoint) && !mounted.contains(realPath(mountPoint)));
+                .filter(mountPoint ->
+                        !mounted.contains(mountPoint) && !mounted.contains(realPath(mountPoint)));
     }
 
     /** Resolves symbolic links, as the kernel does when it lists mount points. */

@@ -22,8 +22,8 @@ import java.util.Optional;
  * @param pollInterval how often each pair member checks its connections to its peer
  * @param hangTimeout how long QEMU may take to reply to an out-of-band command. The value is
  *     generous so that a busy server is not mistaken for a failed server.
- * @param finalPauseTimeout how long the guest may stay paused at the end of a sync before the sync is
- *     aborted
+ * @param finalPauseTimeout how long the guest may stay paused at the end of a sync before the sync
+ *     is aborted
  * @param stallTimeout how long a sync may make no progress before it is aborted
  * @param mirrorTimeout how long the peer's storage daemon may take to respond if only the disks are
  *     mirrored. The guest's writes block in the meantime.

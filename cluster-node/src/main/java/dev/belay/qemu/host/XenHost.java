@@ -12,6 +12,7 @@ import java.util.regex.Pattern;
 /** Queries Xen from its control domain (dom0). All methods block. */
 public final class XenHost {
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
+
     /** Captures the shutdown reason code, which follows the UUID in {@code xl list -v}. */
     private static final Pattern SHUTDOWN_REASON =
             Pattern.compile("[0-9a-f-]{36} +(\\d+) +\\S+\\s*$");

@@ -205,7 +205,9 @@ public final class ImageCheck {
                 return Optional.of(file);
             }
             currentImage =
-                    queryInfoIgnoringLock(file, currentImage.path("backing-filename-format").asText("")).json();
+                    queryInfoIgnoringLock(
+                                    file, currentImage.path("backing-filename-format").asText(""))
+                            .json();
         }
         return Optional.empty();
     }
@@ -224,6 +226,7 @@ public final class ImageCheck {
     /**
      * Runs {@code qemu-img info}. If the format is empty, QEMU probes it, as it would when opening
      * the image.
+     *
      * @param ignoreWriteLock whether to ignore a write lock held by another process on any server
      */
     private ImageInfo queryInfo(String path, String format, boolean ignoreWriteLock) {

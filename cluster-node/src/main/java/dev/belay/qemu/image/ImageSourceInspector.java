@@ -179,7 +179,9 @@ public final class ImageSourceInspector {
         var measureCommand =
                 QemuImgCommand.of(settings, "measure", "--output=json", "-O", "qcow2")
                         .withArgs("-f", source.format());
-        return runQemuImg(source.file(), measureCommand, Tool.STALL_TIMEOUT, listener).path("required").asLong();
+        return runQemuImg(source.file(), measureCommand, Tool.STALL_TIMEOUT, listener)
+                .path("required")
+                .asLong();
     }
 
     private JsonNode queryInfo(Path file, String... formatArgs) throws IOException {
@@ -257,7 +259,9 @@ public final class ImageSourceInspector {
             Path file, String reasonFormat, Object... formatArgs) {
         return new HypervisorException(
                 "The file %s %s"
-                        .formatted(Tool.shellQuote(file.toString()), reasonFormat.formatted(formatArgs)),
+                        .formatted(
+                                Tool.shellQuote(file.toString()),
+                                reasonFormat.formatted(formatArgs)),
                 false);
     }
 }

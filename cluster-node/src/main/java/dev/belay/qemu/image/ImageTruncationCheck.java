@@ -54,6 +54,7 @@ public final class ImageTruncationCheck {
     /**
      * Describes the problem, or returns empty if none was found. The caller must prepend the
      * image's name to form a sentence.
+     *
      * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {
@@ -77,7 +78,8 @@ public final class ImageTruncationCheck {
             long length = Files.size(image);
             long minLength = minLength(image, format);
             return minLength <= length
-                            || (format.equals("qcow2") && passesFullCheck.test(fullCheckCommand(image)))
+                            || (format.equals("qcow2")
+                                    && passesFullCheck.test(fullCheckCommand(image)))
                     ? Optional.empty()
                     : Optional.of(
                             "is truncated: its size is %s but should be at least %s. Download or copy it again, or wait if the transfer is still in progress."

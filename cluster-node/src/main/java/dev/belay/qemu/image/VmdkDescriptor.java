@@ -40,6 +40,7 @@ public final class VmdkDescriptor {
     /**
      * Parses a descriptor, which is either a file of its own or embedded in a sparse extent. A
      * sparse extent starts with a magic number, such as KDMV or COWD.
+     *
      * @param head the first {@link #MAX_BYTES} bytes of the file
      */
     public VmdkDescriptor(byte[] head) {

@@ -13,10 +13,11 @@ import java.util.stream.Stream;
  * A marker file showing that Belay controls a libvirt domain on this server. The file is named
  * after the domain's UUID. It is separate from the domain's definition, so editing the definition
  * cannot remove the claim.
+ *
  * @param vmName the VM's name in Belay
  * @param domainName the VM's name in libvirt
  * @param appliedHash the hash of the definition that Belay passed to libvirt; empty until Belay has
- * taken control of the domain
+ *     taken control of the domain
  * @param storedHash the hash of the file in which libvirt stored that definition
  */
 public record DomainClaim(
@@ -54,7 +55,8 @@ public record DomainClaim(
     }
 
     void write() throws IOException {
-        DurableFile.write(file(uuid), String.join("\n", vmName, domainName, appliedHash, storedHash, ""));
+        DurableFile.write(
+                file(uuid), String.join("\n", vmName, domainName, appliedHash, storedHash, ""));
     }
 
     void delete() throws IOException {

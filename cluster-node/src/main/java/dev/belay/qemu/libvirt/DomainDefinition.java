@@ -139,7 +139,9 @@ public final class DomainDefinition {
             disks.add(
                     DiskSpec.UEFI_VARIABLES
                             .withPath(nvramPath())
-                            .withFormat(nonBlank(domain.attribute("os/nvram", "format")).orElse("raw")));
+                            .withFormat(
+                                    nonBlank(domain.attribute("os/nvram", "format"))
+                                            .orElse("raw")));
         }
         if (domain.has("devices/tpm")) {
             disks.add(
@@ -210,7 +212,9 @@ public final class DomainDefinition {
                         nic.attribute("mac", "address"),
                         Optional.empty(),
                         model);
-        return nic.has("vlan") ? spec.withVlan((int) parseNumber(nic.attribute("vlan/tag", "id"))) : spec;
+        return nic.has("vlan")
+                ? spec.withVlan((int) parseNumber(nic.attribute("vlan/tag", "id")))
+                : spec;
     }
 
     /** Returns the NIC's bridge; empty if it is not on a plain Linux bridge. */
@@ -218,7 +222,10 @@ public final class DomainDefinition {
         return switch (nic.attribute("type")) {
             case "bridge" -> nonBlank(nic.attribute("source", "bridge"));
             case "network" ->
-                    Optional.of(XmlElement.parse(networkLookup.apply(nic.attribute("source", "network"))))
+                    Optional.of(
+                                    XmlElement.parse(
+                                            networkLookup.apply(
+                                                    nic.attribute("source", "network"))))
                             .filter(network ->
                                     network.attribute("forward", "mode").equals("bridge")
                                             && Stream.of("virtualport", "vlan", "portgroup", "port")

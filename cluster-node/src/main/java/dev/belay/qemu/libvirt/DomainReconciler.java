@@ -109,7 +109,10 @@ public final class DomainReconciler {
                     spec == null
                             ? libvirtError.or(() -> captureError(domain::abandon))
                             : captureError(() -> prepare(domain, spec));
-            int consecutiveFailures = lastAttempts.containsKey(uuid) ? lastAttempts.get(uuid).consecutiveFailures() : 0;
+            int consecutiveFailures =
+                    lastAttempts.containsKey(uuid)
+                            ? lastAttempts.get(uuid).consecutiveFailures()
+                            : 0;
             var delay =
                     spec == null
                             ? RETRY_INTERVAL
@@ -156,7 +159,8 @@ public final class DomainReconciler {
 
     private static Duration retryDelay(String problem, int consecutiveFailures) {
         return problem.startsWith(TrialStart.FAILURE_PREFIX) && hasThirdPartyHooks()
-                ? RETRY_INTERVAL.multipliedBy(1L << Math.min(consecutiveFailures, MAX_BACKOFF_DOUBLINGS))
+                ? RETRY_INTERVAL.multipliedBy(
+                        1L << Math.min(consecutiveFailures, MAX_BACKOFF_DOUBLINGS))
                 : RETRY_INTERVAL;
     }
 

@@ -30,7 +30,9 @@ final class LibvirtStartWaiter {
             Supplier<Tool.Result> startCall, LongSupplier allocatedMemory, Duration stallTimeout) {
         var result = new CompletableFuture<Tool.Result>();
         var thread =
-                Thread.ofVirtual().name("virsh-create").start(() -> result.complete(startCall.get()));
+                Thread.ofVirtual()
+                        .name("virsh-create")
+                        .start(() -> result.complete(startCall.get()));
         long maxAllocated = 0;
         var lastGrowth = TimeMark.now();
         try {

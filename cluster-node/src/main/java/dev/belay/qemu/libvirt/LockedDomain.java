@@ -68,6 +68,7 @@ public final class LockedDomain implements AutoCloseable {
      * <p>The claim's {@code appliedHash} is empty while the adoption is incomplete. It is then
      * "none" until Belay applies a definition, and afterward the hash of that definition. The claim
      * also holds the hash of the XML that libvirt stored for the definition.
+     *
      * @param isAdopted whether the VM is already registered in the cluster
      */
     public void claim(VmSpec spec, boolean isAdopted) throws IOException {

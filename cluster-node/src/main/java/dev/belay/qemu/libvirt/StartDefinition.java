@@ -60,7 +60,8 @@ public final class StartDefinition {
                 .forEach(driver -> driver.removeAttributes("iothread").remove("iothreads"));
         var nics = domain.findAll("devices/interface");
         for (int i = 0; i < nics.size(); i++) {
-            var nic = nics.get(i).setAttribute("type", "ethernet").remove("source", "target", "vlan");
+            var nic =
+                    nics.get(i).setAttribute("type", "ethernet").remove("source", "target", "vlan");
             nic.addChild("target").setAttribute("dev", taps.get(i)).setAttribute("managed", "no");
             if (nic.attribute("model", "type").startsWith("virtio")) {
                 nic.getOrAddChild("driver").setAttribute("name", "qemu");
@@ -132,7 +133,10 @@ public final class StartDefinition {
     }
 
     private static void addOverride(XmlElement frontend, String name, String value) {
-        frontend.addChild("qemu:property").setAttribute("name", name).setAttribute("type", "string").setAttribute("value", value);
+        frontend.addChild("qemu:property")
+                .setAttribute("name", name)
+                .setAttribute("type", "string")
+                .setAttribute("value", value);
     }
 
     /** Adapts the domain for Xen, with a block device for each disk. */
@@ -144,7 +148,11 @@ public final class StartDefinition {
         var disks = DomainDefinition.diskElements(domain);
         for (int i = 0; i < disks.size(); i++) {
             DomainDefinition.setSource(disks.get(i), "block", devices.get(i));
-            disks.get(i).remove("driver").addChild("driver").setAttribute("name", "phy").setAttribute("type", "raw");
+            disks.get(i)
+                    .remove("driver")
+                    .addChild("driver")
+                    .setAttribute("name", "phy")
+                    .setAttribute("type", "raw");
         }
         var nics = domain.findAll("devices/interface");
         for (int i = 0; i < nics.size(); i++) {
@@ -164,7 +172,9 @@ public final class StartDefinition {
                 .limit(1)
                 .filter(serial -> !serial.has("log"))
                 .forEach(serial ->
-                        serial.addChild("log").setAttribute("file", file.toString()).setAttribute("append", "on"));
+                        serial.addChild("log")
+                                .setAttribute("file", file.toString())
+                                .setAttribute("append", "on"));
         return this;
     }
 

@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  *
  * <p>AppArmor lets every VM access all of these directories. To keep other VMs out, each directory
  * has a random name that they cannot guess.
+ *
  * @param ticket the random name of the directory and of the ticket file
  */
 public record StartDirectory(String ticket) {

@@ -43,7 +43,8 @@ final class TrialDisks implements Closeable {
         blockNodes.add(
                 "nbd,node-name=remote,server.type=inet,server.host=%s,server.port=%d"
                         .formatted(
-                                nbdSocket.getInetAddress().getHostAddress(), nbdSocket.getLocalPort()));
+                                nbdSocket.getInetAddress().getHostAddress(),
+                                nbdSocket.getLocalPort()));
         if (isAdoption && !spec.mirroredDiskIndexes().isEmpty()) {
             blockNodes.add("blkdebug,node-name=gap,image.driver=null-co,image.size=" + SIZE_BYTES);
             blockNodes.add(

@@ -54,7 +54,8 @@ public final class TrialStart {
     }
 
     static void recordResult(AdoptedDomain adoptedDomain, String error) throws IOException {
-        DurableFile.write(resultFile(adoptedDomain.uuid()), Sha256.hex(adoptedDomain.definition()) + error);
+        DurableFile.write(
+                resultFile(adoptedDomain.uuid()), Sha256.hex(adoptedDomain.definition()) + error);
     }
 
     static void deleteResult(String uuid) throws IOException {

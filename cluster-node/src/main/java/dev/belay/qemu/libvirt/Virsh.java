@@ -54,7 +54,8 @@ public record Virsh(AdoptedDomain.Driver driver) {
 
     static String requireSupportedVersion(String output, boolean needsTpm) {
         var daemonVersion = DAEMON_VERSION.matcher(output);
-        if (!daemonVersion.find() || Integer.parseInt(daemonVersion.group(1)) < MIN_LIBVIRT_VERSION) {
+        if (!daemonVersion.find()
+                || Integer.parseInt(daemonVersion.group(1)) < MIN_LIBVIRT_VERSION) {
             throw new HypervisorException(
                     "libvirt is too old. Upgrade it to %d.0 or later, or use belay vm import."
                             .formatted(MIN_LIBVIRT_VERSION),
@@ -62,7 +63,8 @@ public record Virsh(AdoptedDomain.Driver driver) {
         }
         var qemuVersion = HYPERVISOR_VERSION.matcher(output);
         if (needsTpm
-                && (!qemuVersion.find() || Integer.parseInt(qemuVersion.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
+                && (!qemuVersion.find()
+                        || Integer.parseInt(qemuVersion.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
             throw new HypervisorException(
                     "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend BitLocker or similar and remove the TPM."
                             .formatted(MIN_QEMU_VERSION_FOR_TPM),

@@ -108,7 +108,8 @@ record XmlElement(Element element) {
 
     XmlElement remove(String... paths) {
         for (var path : paths) {
-            findAll(path).forEach(match -> match.element.getParentNode().removeChild(match.element));
+            findAll(path)
+                    .forEach(match -> match.element.getParentNode().removeChild(match.element));
         }
         return this;
     }

@@ -34,8 +34,10 @@ public final class CheckpointTracker {
     private long delayNanos;
     private long lastStopNanos = -1;
     private long lastEventNanos = System.nanoTime();
+
     /** The start of the checkpoint in progress, or -1 while the guest runs. */
     private long currentStopNanos = -1;
+
     private boolean isNextForced;
     private boolean isCurrentDivergent;
     private long checkpointCount;
@@ -68,7 +70,8 @@ public final class CheckpointTracker {
      * output that is waiting for a checkpoint stays blocked.
      */
     synchronized boolean isOverdue(long nowNanos) {
-        return currentStopNanos < 0 && nowNanos - lastEventNanos > delayNanos + OVERDUE_MARGIN_NANOS;
+        return currentStopNanos < 0
+                && nowNanos - lastEventNanos > delayNanos + OVERDUE_MARGIN_NANOS;
     }
 
     public synchronized void onEvent(String eventName, long nowNanos) {
@@ -115,7 +118,9 @@ public final class CheckpointTracker {
      */
     synchronized CheckpointDelayPolicy.Sample sampleSince(long sinceNanos) {
         var checkpoints =
-                history.stream().filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos).toList();
+                history.stream()
+                        .filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos)
+                        .toList();
         return new CheckpointDelayPolicy.Sample(
                 checkpoints.size(),
                 (int) checkpoints.stream().filter(Checkpoint::causedByDivergence).count(),

@@ -213,7 +213,8 @@ public final class CheckpointTuner {
     private OptionalLong queryBytesSent() {
         var destination =
                 PairQemuArguments.endpoint(
-                        pairState.secondaryAddress().host(), pairState.secondaryAddress().migrationPort());
+                        pairState.secondaryAddress().host(),
+                        pairState.secondaryAddress().migrationPort());
         var result = Tool.run(SS_COMMAND_TIMEOUT, List.of("ss", "-tinH", "dst", destination));
         var matcher = BYTES_SENT.matcher(result.output());
         var total = OptionalLong.empty();

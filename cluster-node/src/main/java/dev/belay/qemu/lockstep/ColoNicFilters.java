@@ -62,7 +62,8 @@ public final class ColoNicFilters {
                     clientBackend(inetAddress(ports.compare()))
                             .put("reconnect-ms", RECONNECT_DELAY_MILLIS));
             addLocalSocketPair("compare0-" + nicIndex, "compare0in-" + nicIndex, "cmp" + nicIndex);
-            addLocalSocketPair("compareout-" + nicIndex, "compareout0-" + nicIndex, "out" + nicIndex);
+            addLocalSocketPair(
+                    "compareout-" + nicIndex, "compareout0-" + nicIndex, "out" + nicIndex);
         }
     }
 
@@ -89,7 +90,8 @@ public final class ColoNicFilters {
     public void activate() {
         runForEachNic(nicIndex ->
                 Stream.of(
-                        netFilterCommand(nicIndex, "filter-mirror", "m0-", "tx", "outdev", "mirror0-"),
+                        netFilterCommand(
+                                nicIndex, "filter-mirror", "m0-", "tx", "outdev", "mirror0-"),
                         redirectorCommand(nicIndex, "redire1-", "outdev", "compare0-")));
     }
 
@@ -160,7 +162,8 @@ public final class ColoNicFilters {
 
     private Command redirectorCommand(
             int nicIndex, String idPrefix, String chardevProperty, String chardevPrefix) {
-        return netFilterCommand(nicIndex, "filter-redirector", idPrefix, "rx", chardevProperty, chardevPrefix);
+        return netFilterCommand(
+                nicIndex, "filter-redirector", idPrefix, "rx", chardevProperty, chardevPrefix);
     }
 
     private Command netFilterCommand(
@@ -177,7 +180,9 @@ public final class ColoNicFilters {
                         .put(chardevProperty, chardevPrefix + nicIndex)
                         .put("vnet_hdr_support", true);
         if (nextFilterIdByNic.containsKey(nicIndex)) {
-            arguments.put("insert", "before").put("position", "id=" + nextFilterIdByNic.get(nicIndex));
+            arguments
+                    .put("insert", "before")
+                    .put("position", "id=" + nextFilterIdByNic.get(nicIndex));
         }
         return objectAddCommand(type, idPrefix + nicIndex, arguments);
     }

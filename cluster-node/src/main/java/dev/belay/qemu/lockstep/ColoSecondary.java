@@ -56,7 +56,9 @@ public final class ColoSecondary {
         var digits = address.substring(address.lastIndexOf(':') + 1);
         if (!digits.matches("\\d{1,5}")) {
             throw new HypervisorException(
-                    "Cannot parse the NIC filter's port from QEMU's reply '" + chardevFilename + "'.",
+                    "Cannot parse the NIC filter's port from QEMU's reply '"
+                            + chardevFilename
+                            + "'.",
                     true);
         }
         return Integer.parseInt(digits);
@@ -99,7 +101,8 @@ public final class ColoSecondary {
 
     private static ObjectNode nbdServerArguments(String host, int port) {
         var arguments = QmpClient.arguments();
-        arguments.putObject("addr")
+        arguments
+                .putObject("addr")
                 .put("type", "inet")
                 .putObject("data")
                 .put("host", host)

@@ -80,7 +80,8 @@ public final class DirtyTrackingWorkaround {
                     BIOS_WINDOW_REGISTERS.get(
                             parsePortValue(
                                     runMonitorCommands(
-                                            portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE_ADDRESS),
+                                            portWriteCommand(
+                                                    'w', PCI_CONFIG_ADDRESS, HOST_BRIDGE_ADDRESS),
                                             portReadCommand('w', PCI_CONFIG_DATA))));
             if (register == null) {
                 log.warn(
@@ -92,7 +93,9 @@ public final class DirtyTrackingWorkaround {
                     parsePortValue(
                             runMonitorCommands(
                                     portWriteCommand(
-                                            'w', PCI_CONFIG_ADDRESS, HOST_BRIDGE_ADDRESS | (register & ~3)),
+                                            'w',
+                                            PCI_CONFIG_ADDRESS,
+                                            HOST_BRIDGE_ADDRESS | (register & ~3)),
                                     portReadCommand('b', port)));
             runMonitorCommands(
                     portWriteCommand('b', port, savedMapping ^ READ_ENABLE_BITS),

@@ -66,10 +66,12 @@ final class FrameRelay {
         this.qemu = qemu;
     }
 
-    static FrameRelay start(Replica replica, String device, Path redirectorSocket) throws IOException {
+    static FrameRelay start(Replica replica, String device, Path redirectorSocket)
+            throws IOException {
         var tap = KernelSocket.open(AF_PACKET, 0);
         try {
-            tap.attachFilter(HeldFrames.SOCKET_FILTER.stream().mapToLong(Long::longValue).toArray());
+            tap.attachFilter(
+                    HeldFrames.SOCKET_FILTER.stream().mapToLong(Long::longValue).toArray());
             tap.setOption(SOL_PACKET, PACKET_VNET_HDR, intOption(1));
             tap.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, intOption(1));
             // The buffer must not overflow, or a ticket could be lost. It receives each frame

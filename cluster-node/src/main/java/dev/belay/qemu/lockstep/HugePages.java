@@ -86,7 +86,8 @@ public final class HugePages {
      * Starts the conversion on a new thread. Call this when QEMU starts receiving the guest's
      * memory.
      */
-    public static void collapseAsync(ProcessId qemu, int guestMemoryMiB, BooleanSupplier shouldStop) {
+    public static void collapseAsync(
+            ProcessId qemu, int guestMemoryMiB, BooleanSupplier shouldStop) {
         Threads.daemon("huge-pages-" + qemu.pid())
                 .start(() -> collapse(qemu.pid(), guestMemoryMiB * MIB, shouldStop));
     }
@@ -106,7 +107,8 @@ public final class HugePages {
                 pendingChunks =
                         splitIntoChunks(
                                 findSmallPageRanges(
-                                        Files.readAllLines(procDirectory.resolve("smaps")), minBytes));
+                                        Files.readAllLines(procDirectory.resolve("smaps")),
+                                        minBytes));
             }
             collapseChunks(pid, procDirectory.resolve("mem"), pendingChunks, shouldStop);
         } catch (IOException e) {

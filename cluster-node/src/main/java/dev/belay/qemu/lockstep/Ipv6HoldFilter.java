@@ -95,7 +95,8 @@ public final class Ipv6HoldFilter {
         if (nicIndexes.isEmpty()) {
             return;
         }
-        nicIndexes.forEach(nicIndex -> packetFilter.setIpv6Rule(replica.taps().get(nicIndex), Ipv6Rule.PASS));
+        nicIndexes.forEach(
+                nicIndex -> packetFilter.setIpv6Rule(replica.taps().get(nicIndex), Ipv6Rule.PASS));
         relays.values().forEach(FrameRelay::finish);
         relays.clear();
         var filters = nicIndexes.stream().map(Ipv6HoldFilter::filterId).toList();

@@ -40,7 +40,8 @@ public final class MemoryCopy {
      * @param parameters additional migration parameters
      * @param checkAborted throws to abort the copy
      */
-    public void copyUntilSwitchover(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
+    public void copyUntilSwitchover(
+            ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
         qmp.setMigrationCapabilities(
                 true, "return-path", "pause-before-switchover", extraMigrationCapability);
         qmp.run(
@@ -100,7 +101,8 @@ public final class MemoryCopy {
      *
      * @return false on timeout
      */
-    public boolean completeSwitchover(String expectedStatus, Duration timeout, Runnable checkAborted) {
+    public boolean completeSwitchover(
+            String expectedStatus, Duration timeout, Runnable checkAborted) {
         qmp.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
         return Await.until(
                 timeout,

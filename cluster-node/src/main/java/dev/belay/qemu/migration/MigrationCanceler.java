@@ -27,8 +27,7 @@ public final class MigrationCanceler {
                         TIMEOUT,
                         () -> {
                             var status = qmp.migrationStatus();
-                            if (!FINAL_STATUSES.contains(status)
-                                    && !status.equals("cancelling")) {
+                            if (!FINAL_STATUSES.contains(status) && !status.equals("cancelling")) {
                                 qmp.tryRun(
                                         "migrate_cancel",
                                         QmpClient.arguments(),

@@ -78,7 +78,11 @@ public final class MigrationSource {
                         diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, targetEpoch),
                         (diskIndex, node) ->
                                 PairQemuArguments.mirrorNode(
-                                        node, manifest, diskIndex, targetEpoch, state.secondaryAddress()));
+                                        node,
+                                        manifest,
+                                        diskIndex,
+                                        targetEpoch,
+                                        state.secondaryAddress()));
     }
 
     public List<Timing> run() {
@@ -103,7 +107,8 @@ public final class MigrationSource {
         flashWriteDetector.throwIfWritten();
         throwIfCoordinatorUnreachable.run();
         diskSync.finish();
-        if (!memoryCopy.completeSwitchover("completed", settings.pairs().finalPauseTimeout(), throwIfAborted)) {
+        if (!memoryCopy.completeSwitchover(
+                "completed", settings.pairs().finalPauseTimeout(), throwIfAborted)) {
             throw new HypervisorException(
                     "the transfer to the other server did not finish within "
                             + settings.pairs().finalPauseTimeout().toMillis()

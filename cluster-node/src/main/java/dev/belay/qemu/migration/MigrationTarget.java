@@ -111,7 +111,8 @@ public final class MigrationTarget {
         var placeholderDisks =
                 DiskFiles.indexesOpenedAfterMigration(spec).stream()
                         .filter(diskIndex ->
-                                blockNodeNames.contains(PairQemuArguments.placeholderNodeName(diskIndex, epoch)))
+                                blockNodeNames.contains(
+                                        PairQemuArguments.placeholderNodeName(diskIndex, epoch)))
                         .toList();
         if (placeholderDisks.isEmpty()) {
             return;
@@ -120,7 +121,8 @@ public final class MigrationTarget {
         var unopenedDisks =
                 placeholderDisks.stream()
                         .filter(diskIndex ->
-                                !blockNodeNames.contains(QemuCommand.localCopyName(diskIndex, epoch)))
+                                !blockNodeNames.contains(
+                                        QemuCommand.localCopyName(diskIndex, epoch)))
                         .toList();
         storage.exportWhenUnlocked(
                 replica.replicaId(),

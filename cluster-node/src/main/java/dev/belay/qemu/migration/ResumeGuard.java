@@ -133,7 +133,8 @@ public record ResumeGuard(PairQmp qmp) {
                 false, "return-path", "pause-before-switchover", "auto-converge", "multifd");
         var loopback = InetAddress.getLoopbackAddress();
         try (var sink = new ServerSocket(0, 1, loopback)) {
-            var uri = PairQemuArguments.migrationUri(loopback.getHostAddress(), sink.getLocalPort());
+            var uri =
+                    PairQemuArguments.migrationUri(loopback.getHostAddress(), sink.getLocalPort());
             qmp.run("migrate", QmpClient.arguments().put("uri", uri));
             sink.setSoTimeout((int) PairQmp.DEFAULT_TIMEOUT.toMillis());
             try (var connection = sink.accept()) {

@@ -23,8 +23,9 @@ final class CopyBeforeWriteProbe {
 
     /**
      * Creates a probe for one job.
+     *
      * @param filterNode the job's copy-before-write block node, which exists until the job is
-     * finalized
+     *     finalized
      */
     CopyBeforeWriteProbe(PairQmp qmp, String filterNode) {
         this.qmp = qmp;

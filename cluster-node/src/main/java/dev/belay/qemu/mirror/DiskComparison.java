@@ -64,7 +64,8 @@ public final class DiskComparison {
      * PairQemuArguments#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
      * If it is false, a full sync is needed.
      */
-    boolean tryCompare(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+    boolean tryCompare(
+            PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         try {
             if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
                 return false;
@@ -159,6 +160,7 @@ public final class DiskComparison {
                 QmpClient.arguments()
                         .put(
                                 "command-line",
-                                "qemu-io %s \"write -q -z %d %d\"".formatted(blockNode, from, length)));
+                                "qemu-io %s \"write -q -z %d %d\""
+                                        .formatted(blockNode, from, length)));
     }
 }

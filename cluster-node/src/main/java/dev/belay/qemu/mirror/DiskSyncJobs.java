@@ -125,7 +125,8 @@ public final class DiskSyncJobs {
                         .filter(baseEpoch ->
                                 canResyncPartially
                                         && existsOnAllDisks(
-                                                PairQemuArguments.missedWritesBitmapName(baseEpoch)))
+                                                PairQemuArguments.missedWritesBitmapName(
+                                                        baseEpoch)))
                         .filter(baseEpoch ->
                                 diskIndexes.isEmpty()
                                         || new FlushCounter(files, baseEpoch)
@@ -155,7 +156,10 @@ public final class DiskSyncJobs {
                 diskIndexes.stream()
                         .filter(diskIndex ->
                                 resyncBitmap.isPresent()
-                                        && !manifest.spec().disks().get(diskIndex).isFirmwareStorage())
+                                        && !manifest.spec()
+                                                .disks()
+                                                .get(diskIndex)
+                                                .isFirmwareStorage())
                         .toList();
         for (var diskIndex : diskIndexes) {
             checkAborted.run();
@@ -286,7 +290,8 @@ public final class DiskSyncJobs {
                 progress.reportPercent(100);
                 return summarize(status);
             }
-            progress.reportPercent(wereDisksCompared ? 50 + status.percent() / 2 : status.percent());
+            progress.reportPercent(
+                    wereDisksCompared ? 50 + status.percent() / 2 : status.percent());
             if (status.isScanningForHoles && probe.pollForResponse()) {
                 progress.resetStallTimer();
             }
@@ -335,7 +340,8 @@ public final class DiskSyncJobs {
         for (var diskIndex : diskIndexes) {
             var mirrorJob =
                     requireActive(
-                            jobs.get(PairQemuArguments.mirrorJobId(diskIndex, peerEpoch)), diskIndex);
+                            jobs.get(PairQemuArguments.mirrorJobId(diskIndex, peerEpoch)),
+                            diskIndex);
             boolean isResyncing = resyncingDisks.contains(diskIndex);
             var job =
                     isResyncing
@@ -351,7 +357,8 @@ public final class DiskSyncJobs {
                             && job.path("len").asLong() == 0
                             && job.path("status").asText().equals("running");
             copiedBytes += allocation == null ? offset : allocation.dataBytesBefore(offset);
-            totalBytes += allocation == null ? job.path("len").asLong() : allocation.totalDataBytes();
+            totalBytes +=
+                    allocation == null ? job.path("len").asLong() : allocation.totalDataBytes();
             var resyncDone = !isResyncing || job.path("status").asText().equals("pending");
             readyCount += resyncDone && mirrorJob.path("status").asText().equals("ready") ? 1 : 0;
         }
@@ -402,7 +409,8 @@ public final class DiskSyncJobs {
 
     private boolean isResyncConcluded(Map<String, JsonNode> jobs, int diskIndex) {
         return isConcluded(
-                requireNoError(jobs.get(PairQemuArguments.resyncJobId(diskIndex, peerEpoch)), diskIndex));
+                requireNoError(
+                        jobs.get(PairQemuArguments.resyncJobId(diskIndex, peerEpoch)), diskIndex));
     }
 
     private static JsonNode requireActive(@Nullable JsonNode job, int diskIndex) {
@@ -490,7 +498,10 @@ public final class DiskSyncJobs {
                         new Command(
                                 command,
                                 QmpClient.arguments()
-                                        .put(jobIdKey, PairQemuArguments.mirrorJobId(diskIndex, peerEpoch))));
+                                        .put(
+                                                jobIdKey,
+                                                PairQemuArguments.mirrorJobId(
+                                                        diskIndex, peerEpoch))));
     }
 
     private @Nullable JsonNode findMirrorJob(Map<String, JsonNode> jobs, int diskIndex) {

@@ -45,6 +45,7 @@ public final class MirrorMonitor {
 
     /**
      * Creates a monitor.
+     *
      * @param timeout how long the daemon may be unresponsive
      * @param hasQuorumContactSince takes a {@code System.nanoTime} value
      * @param isOnlyCopy whether the mirror holds the guest's only valid disks

@@ -112,7 +112,8 @@ public final class PeerChecksumClient {
                         progress.recordProgress(DiskChecksums.activityCount(), done, total - done);
                     };
             try (var localChecksums =
-                            DiskChecksums.of(localDiskFile(diskIndex), requestId, progressListener);
+                            DiskChecksums.of(
+                                    localDiskFile(diskIndex), requestId, progressListener);
                     var exchangeFile = openExchangeFile(diskIndex)) {
                 awaitResponse(exchangeFile, progress, checkAborted);
                 chunksByDisk.put(
@@ -130,7 +131,8 @@ public final class PeerChecksumClient {
         return chunksByDisk;
     }
 
-    private void awaitResponse(NbdClient exchangeFile, SyncProgressTracker progress, Runnable checkAborted)
+    private void awaitResponse(
+            NbdClient exchangeFile, SyncProgressTracker progress, Runnable checkAborted)
             throws IOException {
         progress.resetStallTimer();
         for (var header = readHeader(exchangeFile);

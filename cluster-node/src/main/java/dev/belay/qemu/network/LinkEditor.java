@@ -70,6 +70,7 @@ public final class LinkEditor implements AutoCloseable {
     /**
      * Creates a bridge that is down and has no IP addresses. The bridge floods all multicast,
      * because it does not track which ports have joined a multicast group.
+     *
      * @param mac the six-byte MAC address
      */
     public void createBridge(String name, byte[] mac, int mtu) throws IOException {
@@ -89,6 +90,7 @@ public final class LinkEditor implements AutoCloseable {
     /**
      * Creates a VXLAN tunnel that is down and is not bound to an underlying device. If a packet is
      * too large for the route, the kernel notifies the sender or fragments the packet.
+     *
      * @param id the 24-bit VXLAN ID, which must match at both ends
      * @param port the UDP port
      */

@@ -195,7 +195,9 @@ final class OpenTapSet {
                 .putInt(++sequenceNumber)
                 .putInt(0);
         batch.put(family).put((byte) 0);
-        batch.order(ByteOrder.BIG_ENDIAN).putShort((short) resourceId).order(ByteOrder.nativeOrder());
+        batch.order(ByteOrder.BIG_ENDIAN)
+                .putShort((short) resourceId)
+                .order(ByteOrder.nativeOrder());
         return start;
     }
 

@@ -49,7 +49,8 @@ public final class SocketArpProbe implements ArpProbe {
             socket.attachFilter(replyFilter(targetIp));
             socket.setReceiveTimeout(MIN_TIMEOUT);
             socket.bind(socketAddress(device, ETH_P_ALL));
-            socket.send(requestFrame(device, targetIp), 0, socketAddress(device, (short) ETH_P_ARP));
+            socket.send(
+                    requestFrame(device, targetIp), 0, socketAddress(device, (short) ETH_P_ARP));
             return new SocketArpProbe(socket);
         } catch (IOException | RuntimeException e) {
             socket.close();

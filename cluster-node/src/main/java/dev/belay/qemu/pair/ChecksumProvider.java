@@ -62,6 +62,7 @@ public final class ChecksumProvider {
     /**
      * Starts an offer if the copies hold data to compare, or if the sync is large enough to be
      * queued. Call this before the replica's address is sent to the primary.
+     *
      * @param exporterQmp the QMP connection to the process that exports the disks
      */
     public static void offerForSync(
@@ -76,7 +77,8 @@ public final class ChecksumProvider {
             }
             if (BulkQueue.isLarge(totalBytes, BulkQueue.Urgency.RESYNC)) {
                 var queueTicket = SyncTicket.of(INCOMING_SYNCS, spec, purpose);
-                startOfferingChecksums(settings, replica, exporterQmp, hasData, Optional.of(queueTicket));
+                startOfferingChecksums(
+                        settings, replica, exporterQmp, hasData, Optional.of(queueTicket));
             } else if (hasData) {
                 startOfferingChecksums(settings, replica, exporterQmp, true, Optional.empty());
             }
@@ -111,7 +113,9 @@ public final class ChecksumProvider {
         }
         stopOfferingChecksums(replica);
         var exporterQmp =
-                member.state().secondaryAddress().isMirror() ? replica.storageQmp() : member.qmp().client();
+                member.state().secondaryAddress().isMirror()
+                        ? replica.storageQmp()
+                        : member.qmp().client();
         for (var diskIndex : diskIndexes) {
             new StorageDaemon(settings, exporterQmp)
                     .removeExport(
@@ -153,10 +157,14 @@ public final class ChecksumProvider {
                                 exchangePath,
                                 ChecksumExchangeFile.create(exchangePath, size),
                                 size));
-                exporterQmp.exportFile(PairQemuArguments.checksumExportName(diskIndex), exchangePath);
+                exporterQmp.exportFile(
+                        PairQemuArguments.checksumExportName(diskIndex), exchangePath);
             }
             if (queueTicket.isPresent()) {
-                offeredDisks.getFirst().exchangeFile.writeQueuedStatus(offeredDisks.getFirst().size);
+                offeredDisks
+                        .getFirst()
+                        .exchangeFile
+                        .writeQueuedStatus(offeredDisks.getFirst().size);
             }
         } catch (IOException | RuntimeException e) {
             close(offeredDisks);

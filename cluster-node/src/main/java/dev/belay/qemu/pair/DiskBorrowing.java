@@ -94,7 +94,8 @@ final class DiskBorrowing {
 
     private void switchDisk(int diskIndex, Map<String, Map<String, String>> blockNodes) {
         var borrowedDiskNode = PairQemuArguments.borrowedDiskNodeName(diskIndex, mirrorEpoch);
-        if (blockNodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+        if (blockNodes
+                .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
                 .containsValue(borrowedDiskNode)) {
             return;
         }

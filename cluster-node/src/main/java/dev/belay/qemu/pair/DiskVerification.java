@@ -98,7 +98,8 @@ public final class DiskVerification {
 
     private Map<String, Long> compare(SyncProgressTracker progress) throws IOException {
         progress.awaitLocalTransferSlot(this::checkNotAborted);
-        var checksumClient = new PeerChecksumClient(settings, manifest, member.state().secondaryAddress());
+        var checksumClient =
+                new PeerChecksumClient(settings, manifest, member.state().secondaryAddress());
         checksumClient.requestChecksums();
         try (Closeable _ = checksumClient::cancelRequest) {
             mismatchedChunks =

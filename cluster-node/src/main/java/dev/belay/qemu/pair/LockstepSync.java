@@ -51,7 +51,10 @@ public final class LockstepSync {
     private final SyncContext context;
 
     public LockstepSync(
-            QemuSettings settings, PairMember member, Runnable throwIfAborted, SyncContext context) {
+            QemuSettings settings,
+            PairMember member,
+            Runnable throwIfAborted,
+            SyncContext context) {
         var replica = member.replica();
         var state = member.state();
         this.ipv6HoldFilter = member.ipv6HoldFilter();
@@ -76,7 +79,8 @@ public final class LockstepSync {
                         secondaryEpoch,
                         manifest.spec().mirroredDiskIndexes(),
                         diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch),
-                        (diskIndex, node) -> PairQemuArguments.remoteNode(node, diskIndex, peerAddress));
+                        (diskIndex, node) ->
+                                PairQemuArguments.remoteNode(node, diskIndex, peerAddress));
     }
 
     public List<Timing> run() throws IOException {
@@ -159,7 +163,8 @@ public final class LockstepSync {
         throwIfAborted.run();
         dirtyTrackingWorkaround.rearmTracking();
         var established =
-                memoryCopy.completeSwitchover("colo", settings.pairs().finalPauseTimeout(), throwIfAborted)
+                memoryCopy.completeSwitchover(
+                                "colo", settings.pairs().finalPauseTimeout(), throwIfAborted)
                         && Await.until(
                                 settings.pairs().finalPauseTimeout(),
                                 () -> {
@@ -188,7 +193,8 @@ public final class LockstepSync {
                                 PairQemuArguments.quorumNode(
                                         diskIndex,
                                         secondaryEpoch,
-                                        PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch)))
+                                        PairQemuArguments.remoteNodeName(
+                                                diskIndex, secondaryEpoch)))
                         : Stream.of(
                                 PairQemuArguments.replicationNode(diskIndex, secondaryEpoch),
                                 PairQemuArguments.quorumNode(

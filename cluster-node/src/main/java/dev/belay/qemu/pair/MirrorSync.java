@@ -99,11 +99,13 @@ public final class MirrorSync {
         }
         diskSync.removeBitmaps();
         diskIndexes.forEach(diskIndex ->
-                qmp.switchDiskTo(diskIndex, PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch)));
+                qmp.switchDiskTo(
+                        diskIndex, PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch)));
         diskSync.finish();
         qmp.deleteBlockNodes(
                 diskIndexes.stream()
-                        .map(diskIndex -> PairQemuArguments.initialSyncNodeName(diskIndex, mirrorEpoch))
+                        .map(diskIndex ->
+                                PairQemuArguments.initialSyncNodeName(diskIndex, mirrorEpoch))
                         .toList());
         var runState = qmp.runState();
         if (!runState.equals("running")) {

@@ -25,6 +25,7 @@ public final class PairEventHandler implements PairListener {
 
     private final PairMember member;
     private final PeerLossHandler peerLossHandler;
+
     /** Releases the TCP segments that QEMU's filter-rewriter queued while the guest was paused. */
     private final RewriterFlusher rewriterFlusher;
 
@@ -102,7 +103,8 @@ public final class PairEventHandler implements PairListener {
                         data.path("sector-num"));
             }
             // In lockstep, a failed read cannot fall back to the peer's copy.
-            localDiskFailed |= !isRead || state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
+            localDiskFailed |=
+                    !isRead || state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
         } else if (blockNode.endsWith("." + state.peer().epoch())) {
             throttledUntilNanos = System.nanoTime() + ERROR_THROTTLE_INTERVAL.toNanos();
             if (isRead) {
@@ -151,7 +153,8 @@ public final class PairEventHandler implements PairListener {
         }
         boolean writesToBothCopies = replicationStarting || state.hasCompletedSync();
         if (!peerLossHandler.isLeavingPair()
-                && !(writesToBothCopies && state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP)) {
+                && !(writesToBothCopies
+                        && state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP)) {
             return peerLossHandler.tryHandleIoErrorByUnpairing() || tryRetryAfterThrottle();
         }
         if (localDiskFailed || !writesToBothCopies) {

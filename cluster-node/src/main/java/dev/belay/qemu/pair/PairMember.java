@@ -47,7 +47,6 @@ import org.slf4j.LoggerFactory;
  *  secondary  PREPARED --synced--> FOLLOWING -------------+--> dissolved
  *  mirror     MIRRORING ----------------------------------+
  * </pre>
- *
  */
 public final class PairMember {
     private static final Logger log = LoggerFactory.getLogger(PairMember.class);
@@ -76,8 +75,8 @@ public final class PairMember {
     private volatile boolean diskStalled;
 
     /**
-     * Ensures that the transition to FOLLOWING either completes before {@link #beginLeavingPair} or never
-     * starts. This is a separate lock because the transition blocks on disk I/O.
+     * Ensures that the transition to FOLLOWING either completes before {@link #beginLeavingPair} or
+     * never starts. This is a separate lock because the transition blocks on disk I/O.
      */
     private final Object transitionLock = new Object();
 
@@ -247,8 +246,8 @@ public final class PairMember {
     }
 
     /**
-     * Runs the step unless this member is leaving the pair. {@link #beginLeavingPair} waits for the step to
-     * finish. This method blocks on disk I/O.
+     * Runs the step unless this member is leaving the pair. {@link #beginLeavingPair} waits for the
+     * step to finish. This method blocks on disk I/O.
      */
     void runUnlessLeavingPair(Await.Step step) throws IOException {
         synchronized (transitionLock) {

@@ -74,7 +74,8 @@ final class PairMonitor {
     void start() {
         var threadBuilder = Thread.ofVirtual().name("pair-" + member.replica().replicaId().vm());
         if (!member.state().isSecondary()) {
-            threadBuilder.start(() -> RollingBitmaps.rollPeriodically(member, settings.peerFlushInterval()));
+            threadBuilder.start(
+                    () -> RollingBitmaps.rollPeriodically(member, settings.peerFlushInterval()));
         }
         switch (member.state().secondaryAddress().purpose()) {
             case LOCKSTEP -> threadBuilder.start(this::monitorLockstep);
@@ -113,11 +114,13 @@ final class PairMonitor {
                 nextPingAt = TimeMark.after(PING_INTERVAL);
                 ping(client);
             }
-            if (!member.peerLossHandler().isPeerLost() && statusPollPending.compareAndSet(false, true)) {
+            if (!member.peerLossHandler().isPeerLost()
+                    && statusPollPending.compareAndSet(false, true)) {
                 pollStatus(client);
             }
             if (member.state().stage() == PairState.Stage.LEADING) {
-                if (!member.peerLossHandler().isPeerLost() && writeCheckPending.compareAndSet(false, true)) {
+                if (!member.peerLossHandler().isPeerLost()
+                        && writeCheckPending.compareAndSet(false, true)) {
                     checkPeerWrites(client);
                 }
                 if (nextTuningAt.hasPassed() && tunerBusy.compareAndSet(false, true)) {
@@ -241,7 +244,9 @@ final class PairMonitor {
                         HugePages.collapseAsync(
                                 qemu,
                                 member.replica().spec().memoryMiB(),
-                                () -> member.peerLossHandler().isPeerLost() || member.peerLossHandler().isLeavingPair()));
+                                () ->
+                                        member.peerLossHandler().isPeerLost()
+                                                || member.peerLossHandler().isLeavingPair()));
     }
 
     /**
@@ -266,7 +271,8 @@ final class PairMonitor {
                     .forEach((id, endpoint) -> {
                         if (id.matches("(mirror0|compare1|red[01])-\\d+")
                                 && endpoint.startsWith("disconnected")) {
-                            member.peerLossHandler().onPeerLost("a network connection to it was closed");
+                            member.peerLossHandler()
+                                    .onPeerLost("a network connection to it was closed");
                         }
                     });
         }
@@ -300,7 +306,9 @@ final class PairMonitor {
                                     member.state().peer().epoch()));
         } catch (RuntimeException e) {
             log.warn(
-                    "{} could not be disconnected from its mirror", member.replica().replicaId(), e);
+                    "{} could not be disconnected from its mirror",
+                    member.replica().replicaId(),
+                    e);
         }
     }
 }

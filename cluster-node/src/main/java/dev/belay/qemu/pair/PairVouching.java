@@ -118,7 +118,10 @@ public final class PairVouching {
                     member.state().withKeepAliveDeadline(vouchedDeadline + extension.toNanos());
             member.setState(newState);
             packetFilter.cancelCloseTapsAtExit(member.replica().taps());
-            var extended = member.replica().watchdogs().extendDeadlineAndWait(newState.keepAliveDeadline());
+            var extended =
+                    member.replica()
+                            .watchdogs()
+                            .extendDeadlineAndWait(newState.keepAliveDeadline());
             log.info(
                     "{} is {} during the node restart",
                     member.replica().replicaId(),

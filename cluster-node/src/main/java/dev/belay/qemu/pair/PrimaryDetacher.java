@@ -35,7 +35,8 @@ public final class PrimaryDetacher {
     private static final Duration AUTO_RESUME_WAIT = Duration.ofMillis(300);
 
     /** QEMU does not resume a guest automatically from these states. */
-    private static final Set<String> PAUSED_RUN_STATES = Set.of("io-error", "paused", "postmigrate");
+    private static final Set<String> PAUSED_RUN_STATES =
+            Set.of("io-error", "paused", "postmigrate");
 
     private final PairQmp qmp;
     private final Epoch localEpoch;
@@ -62,8 +63,9 @@ public final class PrimaryDetacher {
     /**
      * Turns the primary into a standalone running replica. This works both in lockstep and at any
      * point during a sync, and can be retried after a failure.
+     *
      * @param unblockOutput unblocks the guest's network output. This step runs before QEMU releases
-     * the guest's buffered packets.
+     *     the guest's buffered packets.
      */
     public void detach(LapTimer laps, Await.Step unblockOutput) throws IOException {
         // Close the peer's connections first, because QEMU's main loop may block on a hung
@@ -111,7 +113,8 @@ public final class PrimaryDetacher {
 
     private boolean isPeerConnection(JsonNode yankInstance) {
         return yankInstance.path("type").asText().equals("migration")
-                || PairQemuArguments.isPeerDiskNode(yankInstance.path("node-name").asText(), peerEpoch)
+                || PairQemuArguments.isPeerDiskNode(
+                        yankInstance.path("node-name").asText(), peerEpoch)
                 || yankInstance.path("id").asText().matches("(mirror0|compare1)-\\d+");
     }
 
@@ -177,7 +180,8 @@ public final class PrimaryDetacher {
                     node ->
                             node.equals(PairQemuArguments.replicationNodeName(diskIndex, peerEpoch))
                                     || node.equals(
-                                            PairQemuArguments.remoteNodeName(diskIndex, peerEpoch)));
+                                            PairQemuArguments.remoteNodeName(
+                                                    diskIndex, peerEpoch)));
             // No write is acknowledged between this point and the switch to the local copy.
             if (hasBitmaps) {
                 qmp.addBitmap(localNode, missedWritesBitmap);

@@ -122,7 +122,8 @@ public final class QmpClient implements AutoCloseable {
                         : QmpException.of(
                                 QmpException.Kind.TIMED_OUT,
                                 "connect",
-                                socketName + " is hung: it accepts connections but sends no greeting"));
+                                socketName
+                                        + " is hung: it accepts connections but sends no greeting"));
     }
 
     private static SocketChannel open(Path socket) throws IOException {
@@ -303,7 +304,8 @@ public final class QmpClient implements AutoCloseable {
         }
         var pendingCommand = pendingCommands.remove(message.get("id").asLong());
         if (pendingCommand == null) {
-            log.debug("{} replied after the timeout: {}", socketName, abbreviate(message.toString()));
+            log.debug(
+                    "{} replied after the timeout: {}", socketName, abbreviate(message.toString()));
         } else if (message.has("return")) {
             pendingCommand.reply().complete(message.get("return"));
         } else {
@@ -341,7 +343,8 @@ public final class QmpClient implements AutoCloseable {
                         id,
                         QmpException.of(
                                 QmpException.Kind.LOST, pendingCommand.command(), message)));
-        handshake.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", message));
+        handshake.completeExceptionally(
+                QmpException.of(QmpException.Kind.LOST, "connect", message));
         if (!handshake.isCompletedExceptionally()) {
             listener.onClose(reason);
         }

@@ -31,7 +31,8 @@ public final class BootIndexes {
      * method can be called before the guest has booted from the CD, because QEMU passes the new
      * order to the firmware only at the next reset.
      */
-    public static void restoreRegularOrderAtNextReset(VmSpec spec, QmpClient qmp, Duration timeout) {
+    public static void restoreRegularOrderAtNextReset(
+            VmSpec spec, QmpClient qmp, Duration timeout) {
         oneTimeBootDrive(spec)
                 .ifPresent(drive ->
                         Await.result(

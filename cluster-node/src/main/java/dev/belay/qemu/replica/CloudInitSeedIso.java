@@ -71,8 +71,7 @@ public final class CloudInitSeedIso {
         if (network.refreshNetwork().orElse(false)) {
             files.put(
                     "VENDOR-DATA",
-                    utf8(
-                            "#cloud-config\nupdates: {network: {when: [boot-new-instance, boot]}}\n"));
+                    utf8("#cloud-config\nupdates: {network: {when: [boot-new-instance, boot]}}\n"));
         }
         network.networkConfig()
                 .or(() -> network.address().map(address -> staticNetworkConfig(spec, address)))
@@ -112,8 +111,7 @@ public final class CloudInitSeedIso {
         int blockCount = FIRST_FILE_BLOCK;
         for (var file : files.entrySet()) {
             int size = file.getValue().length;
-            putDirectoryRecord(
-                    rootDirectory, utf8(file.getKey() + ".;1"), blockCount, size, false);
+            putDirectoryRecord(rootDirectory, utf8(file.getKey() + ".;1"), blockCount, size, false);
             blockCount += Math.ceilDiv(size, BLOCK_SIZE);
         }
         var image = ByteBuffer.allocate(blockCount * BLOCK_SIZE);

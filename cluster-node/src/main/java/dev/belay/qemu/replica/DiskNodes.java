@@ -44,7 +44,8 @@ public final class DiskNodes {
         return blockNode(disk, DiskFiles.format(disk), name)
                 .set(
                         "file",
-                        exclusiveLockNode(disk, index).set("image", fileNode(disk, "file" + index, path)));
+                        exclusiveLockNode(disk, index)
+                                .set("image", fileNode(disk, "file" + index, path)));
     }
 
     private static ObjectNode fileNode(DiskSpec disk, String name, Path path) {

@@ -56,7 +56,8 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
      * lacks. This method blocks.
      */
     public static GuestCpu detect(QemuSettings settings) {
-        return fromProbeResult(probe(settings, settings.cpu()), describeModel(settings.cpu(), hostCpuName()));
+        return fromProbeResult(
+                probe(settings, settings.cpu()), describeModel(settings.cpu(), hostCpuName()));
     }
 
     /**

@@ -72,7 +72,11 @@ final class GuestEventHandler {
         this.diskErrorRetrier = new DiskErrorRetrier(resumeGuest);
         this.diskFullHandler =
                 new DiskFullHandler(
-                        diskFileLookup, isRunning, isPausedByIoError, resumeGuest, this::onWaitingForSpace);
+                        diskFileLookup,
+                        isRunning,
+                        isPausedByIoError,
+                        resumeGuest,
+                        this::onWaitingForSpace);
         this.resumeGuest = resumeGuest;
         this.quitQemu = quitQemu;
         this.manifest = manifest;
@@ -195,7 +199,8 @@ final class GuestEventHandler {
         // A guest that runs on the mirror's disks has no other copy to switch to. If those disks
         // are full, bypass the pair listener and wait for free space. A loss of those disks is
         // reported separately.
-        boolean isBorrowedDiskFull = isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
+        boolean isBorrowedDiskFull =
+                isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
         if (!isBorrowedDiskFull && listener != null && listener.tryHandleIoError()) {
             return;
         }
@@ -243,8 +248,9 @@ final class GuestEventHandler {
      * Reports a disk failure if a guest remains paused on an unhandled I/O error. An error goes
      * unhandled if it occurs while a pair is being dissolved, because the pair listener suppresses
      * I/O error events during that time.
+     *
      * @return false if the replica is still paired, because the pair listener may yet resume the
-     * guest
+     *     guest
      */
     boolean tryHandleIoErrorPause() {
         if (diskFullHandler.waitReason().isPresent()) {

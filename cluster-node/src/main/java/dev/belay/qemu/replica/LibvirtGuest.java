@@ -50,8 +50,9 @@ public final class LibvirtGuest {
     /**
      * Starts a paused QEMU through libvirt and returns its process, which is recognized by a unique
      * identity argument.
+     *
      * @param extraArgs QEMU arguments that define the disks' block nodes, plus {@code -incoming}
-     * for a migration target
+     *     for a migration target
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> extraArgs)
             throws IOException {
@@ -105,7 +106,8 @@ public final class LibvirtGuest {
                                         timeout)));
     }
 
-    void createPausedDomain(StartDefinition definition, StartDirectory directory) throws IOException {
+    void createPausedDomain(StartDefinition definition, StartDirectory directory)
+            throws IOException {
         try (var domain = LockedDomain.lock(spec().adopted().orElseThrow().uuid())) {
             domain.define(spec());
             domain.createPaused(spec(), definition, directory);

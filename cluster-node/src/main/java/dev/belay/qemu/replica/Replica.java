@@ -45,7 +45,6 @@ import org.slf4j.LoggerFactory;
  *     |                                                 ^
  *     +----------QEMU exits (the start fails)-----------+
  * </pre>
- *
  */
 public final class Replica {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
@@ -68,6 +67,7 @@ public final class Replica {
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
+
     /** The replica's persistent record, including its spec, processes and taps. */
     private volatile Manifest manifest;
 

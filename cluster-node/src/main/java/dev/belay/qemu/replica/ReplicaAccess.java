@@ -162,7 +162,8 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                 Stream.concat(
                         Stream.of(peer.migrationPort(), peer.nbdPort()),
                         peer.nics().stream()
-                                .flatMap(nicPorts -> Stream.of(nicPorts.mirror(), nicPorts.compare())));
+                                .flatMap(nicPorts ->
+                                        Stream.of(nicPorts.mirror(), nicPorts.compare())));
         if (qemuGrants().isConfined()) {
             qemuGrants()
                     .set(

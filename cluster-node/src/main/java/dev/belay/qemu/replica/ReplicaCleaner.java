@@ -107,7 +107,8 @@ public final class ReplicaCleaner {
     private void cleanUpLibvirtStart(Manifest manifest) {
         var replicaId = manifest.replicaId();
         var files = ReplicaFiles.of(runDir, replicaId.vm(), replicaId.epoch());
-        boolean hasXenNics = manifest.spec().runsOnXen() && files.libvirtStartDirectory().isPresent();
+        boolean hasXenNics =
+                manifest.spec().runsOnXen() && files.libvirtStartDirectory().isPresent();
         LibvirtGuest.cleanUp(files, manifest.spec());
         if (hasXenNics) {
             packetFilter.uninstall(manifest.taps());

@@ -35,10 +35,12 @@ final class ReplicaExitMonitor {
     private final AtomicBoolean watching = new AtomicBoolean();
     private final AtomicBoolean exitDetected = new AtomicBoolean();
     private final CompletableFuture<Void> exitHandled = new CompletableFuture<>();
+
     /**
      * True while the main process has exited but the remaining processes are still being killed.
      */
     private volatile boolean exitUnreported;
+
     private volatile boolean cleanedUp;
 
     /** If present, this reason is reported instead of the watchdog's exit status. */
@@ -115,7 +117,9 @@ final class ReplicaExitMonitor {
     }
 
     void checkExitAsync() {
-        Thread.ofVirtual().name("end-" + replica.replicaId().vm()).start(this::awaitExitOrReconnect);
+        Thread.ofVirtual()
+                .name("end-" + replica.replicaId().vm())
+                .start(this::awaitExitOrReconnect);
     }
 
     /**

@@ -57,13 +57,16 @@ public final class ReplicaWatchdogs {
         return Stream.of(
                         manifest.storage()
                                 .map(_ -> storageWatchdog)
-                                .or(() -> starting.filter(Role.STORAGE::equals).map(_ -> storageWatchdog)),
+                                .or(() ->
+                                        starting.filter(Role.STORAGE::equals)
+                                                .map(_ -> storageWatchdog)),
                         manifest.tpm()
                                 .map(_ -> tpmWatchdog)
                                 .or(() -> starting.filter(Role.TPM::equals).map(_ -> tpmWatchdog)),
                         manifest.qemu()
                                 .map(_ -> qemuWatchdog)
-                                .or(() -> starting.filter(Role.QEMU::equals).map(_ -> qemuWatchdog)))
+                                .or(() ->
+                                        starting.filter(Role.QEMU::equals).map(_ -> qemuWatchdog)))
                 .flatMap(Optional::stream)
                 .toList();
     }

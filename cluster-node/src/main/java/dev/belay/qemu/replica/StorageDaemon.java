@@ -46,7 +46,8 @@ public final class StorageDaemon {
     }
 
     /** Opens the disks, exports them over NBD, and returns the port. */
-    public int listenAndExport(ReplicaId replicaId, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
+    public int listenAndExport(
+            ReplicaId replicaId, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
         // Send all commands before waiting for the first reply. The daemon executes them in order.
         var pendingOpens = new ArrayList<Runnable>();
         for (var diskIndex : diskIndexes) {
@@ -73,7 +74,8 @@ public final class StorageDaemon {
     }
 
     /**
-     * Works like {@link #listenAndExport}, but waits for other processes to release their locks on the disks.
+     * Works like {@link #listenAndExport}, but waits for other processes to release their locks on
+     * the disks.
      */
     public int listenAndExportWhenUnlocked(
             ReplicaId replicaId,
@@ -83,7 +85,8 @@ public final class StorageDaemon {
             Duration timeout,
             Runnable abortCheck) {
         var firstPort = findFreePort();
-        var port = awaitListening(firstPort, send("nbd-server-start", nbdServerArguments(firstPort)));
+        var port =
+                awaitListening(firstPort, send("nbd-server-start", nbdServerArguments(firstPort)));
         exportWhenUnlocked(replicaId, spec, files, diskIndexes, timeout, abortCheck);
         return port;
     }
@@ -184,7 +187,8 @@ public final class StorageDaemon {
     /**
      * Sends the commands that open a disk. Each returned task waits for the reply to one command.
      */
-    private List<Runnable> startOpening(ReplicaId replicaId, VmSpec spec, int diskIndex, DiskFiles files) {
+    private List<Runnable> startOpening(
+            ReplicaId replicaId, VmSpec spec, int diskIndex, DiskFiles files) {
         var disk = spec.disks().get(diskIndex);
         var path = files.file(spec.name(), disk, replicaId.epoch());
         return DiskNodes.forStorageDaemon(disk, diskIndex, path).stream()

@@ -44,8 +44,9 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
     /**
      * Creates an empty working directory. A migration target need not call {@link #restore}
      * afterward, because the TPM state is part of the migration stream.
+     *
      * @param confined whether swtpm runs in a sandbox, where it needs an access grant for its own
-     * socket
+     *     socket
      */
     public void prepare(boolean confined) throws IOException {
         var files = replica.files();

@@ -186,7 +186,8 @@ public final class TpmSaver {
             return NbdClient.open(socket, EXPORT_NAME);
         } catch (IOException _) {
             var serverArguments = QmpClient.arguments();
-            serverArguments.putObject("addr")
+            serverArguments
+                    .putObject("addr")
                     .put("type", "unix")
                     .putObject("data")
                     .put("path", socket.toString());

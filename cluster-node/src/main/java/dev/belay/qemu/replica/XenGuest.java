@@ -44,13 +44,18 @@ public record XenGuest(Replica replica) {
         var directory = replica.libvirt().createStartDirectory();
         var devices = new ArrayList<Path>();
         for (int diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
-            storage.exportAsFile(replica.replicaId(), spec, diskIndex, directory.diskPath(diskIndex));
+            storage.exportAsFile(
+                    replica.replicaId(), spec, diskIndex, directory.diskPath(diskIndex));
             // Create the loop device here. If Xen's block script created it, the device would leak
             // after the storage daemon exits.
             var losetup =
                     Tool.run(
                             COMMAND_TIMEOUT,
-                            List.of("losetup", "--find", "--show", directory.diskPath(diskIndex).toString()));
+                            List.of(
+                                    "losetup",
+                                    "--find",
+                                    "--show",
+                                    directory.diskPath(diskIndex).toString()));
             if (!losetup.isSuccess()) {
                 throw new HypervisorException(
                         "Cannot create a loop device: " + losetup.errorMessage(), true);
@@ -143,7 +148,9 @@ public record XenGuest(Replica replica) {
             }
         }
         for (int diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
-            Tool.run(COMMAND_TIMEOUT, List.of("umount", "--lazy", directory.diskPath(diskIndex).toString()));
+            Tool.run(
+                    COMMAND_TIMEOUT,
+                    List.of("umount", "--lazy", directory.diskPath(diskIndex).toString()));
         }
     }
 

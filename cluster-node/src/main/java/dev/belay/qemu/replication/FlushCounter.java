@@ -28,6 +28,7 @@ import org.slf4j.LoggerFactory;
  * Only then does the primary stop tracking the flushed writes.
  *
  * <p>All methods block.
+ *
  * @param files the primary's files
  * @param peerEpoch identifies the peer replica whose flushes are counted
  */

@@ -216,7 +216,11 @@ public final class PairQemuArguments {
      */
     public static List<String> primaryFilterObjectIds(int nicIndex) {
         return List.of(
-                "comp0-" + nicIndex, "iocmp-" + nicIndex, "m0-" + nicIndex, "redire0-" + nicIndex, "redire1-" + nicIndex);
+                "comp0-" + nicIndex,
+                "iocmp-" + nicIndex,
+                "m0-" + nicIndex,
+                "redire0-" + nicIndex,
+                "redire1-" + nicIndex);
     }
 
     /**
@@ -379,9 +383,11 @@ public final class PairQemuArguments {
                 "-chardev",
                 "socket,id=red1-" + nicIndex + listenOptions,
                 "-object",
-                "filter-redirector" + filterOptions.formatted("f1", "tx", ",indev=red0-" + nicIndex),
+                "filter-redirector"
+                        + filterOptions.formatted("f1", "tx", ",indev=red0-" + nicIndex),
                 "-object",
-                "filter-redirector" + filterOptions.formatted("f2", "rx", ",outdev=red1-" + nicIndex),
+                "filter-redirector"
+                        + filterOptions.formatted("f2", "rx", ",outdev=red1-" + nicIndex),
                 "-object",
                 "filter-rewriter" + filterOptions.formatted("rew0", "all", ""));
     }
@@ -391,7 +397,10 @@ public final class PairQemuArguments {
     /** Returns a node that connects to a disk that the secondary's QEMU exports. */
     public static ObjectNode remoteNode(String nodeName, int diskIndex, PairAddress peerAddress) {
         return QemuCommand.nbdNode(
-                nodeName, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
+                nodeName,
+                peerAddress.host(),
+                peerAddress.nbdPort(),
+                secondaryExportName(diskIndex));
     }
 
     /**
@@ -399,7 +408,11 @@ public final class PairQemuArguments {
      * mirror runs no guest, so the writes need not pass through a QEMU.
      */
     public static ObjectNode mirrorNode(
-            String nodeName, Manifest primary, int diskIndex, Epoch epoch, PairAddress peerAddress) {
+            String nodeName,
+            Manifest primary,
+            int diskIndex,
+            Epoch epoch,
+            PairAddress peerAddress) {
         return QemuCommand.nbdNode(
                 nodeName,
                 peerAddress.host(),

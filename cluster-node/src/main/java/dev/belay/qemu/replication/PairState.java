@@ -89,7 +89,8 @@ public record PairState(
     }
 
     public PairState withStage(Stage newStage) {
-        return new PairState(newStage, peer, secondaryAddress, lockstepCommitted, keepAliveDeadline);
+        return new PairState(
+                newStage, peer, secondaryAddress, lockstepCommitted, keepAliveDeadline);
     }
 
     public PairState withLockstepCommitted() {
@@ -108,7 +109,8 @@ public record PairState(
     public static Optional<PairState> read(ReplicaFiles files) throws IOException {
         return Files.exists(files.pairStateFile())
                 ? Optional.of(
-                        StoredJson.MAPPER.readValue(files.pairStateFile().toFile(), PairState.class))
+                        StoredJson.MAPPER.readValue(
+                                files.pairStateFile().toFile(), PairState.class))
                 : Optional.empty();
     }
 

@@ -147,7 +147,9 @@ public final class Takeover {
         // On the first attempt, there is no need to query a QEMU that has reported lockstep. It
         // must still be in lockstep, because only this class ends lockstep.
         var merge =
-                new OverlayMerge(longTimeoutQmp, !wasPreparationAttempted && lockstepObserved.getAsBoolean());
+                new OverlayMerge(
+                        longTimeoutQmp,
+                        !wasPreparationAttempted && lockstepObserved.getAsBoolean());
         wasPreparationAttempted = true;
         lockOutPrimary(longTimeoutQmp);
         // Enable flushes only after the primary is disconnected. Enabling them waits for all disk
@@ -247,7 +249,8 @@ public final class Takeover {
                     qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                     // Remove the redirectors to the primary. From now on, output is blocked only at
                     // the tap.
-                    longTimeoutQmp.removeObjects(idsForAllNics(PairQemuArguments::secondaryFilterObjectIds));
+                    longTimeoutQmp.removeObjects(
+                            idsForAllNics(PairQemuArguments::secondaryFilterObjectIds));
                 });
     }
 
@@ -280,7 +283,9 @@ public final class Takeover {
     private static String runAndGetStatus(PairQmp qmp, List<Command> commands) {
         var replies = qmp.runAll(commands.stream());
         var migrationStatus = replies.get(replies.size() - 2).path("status").asText();
-        return migrationStatus.equals("colo") ? migrationStatus : replies.getLast().path("status").asText();
+        return migrationStatus.equals("colo")
+                ? migrationStatus
+                : replies.getLast().path("status").asText();
     }
 
     /**
@@ -343,12 +348,16 @@ public final class Takeover {
          */
         private void writeMarkers() throws IOException {
             isInLockstep = isInLockstep || qmp.migrationStatus().equals("colo");
-            var blockNodes = isInLockstep ? Map.<String, Map<String, String>>of() : qmp.blockNodes();
+            var blockNodes =
+                    isInLockstep ? Map.<String, Map<String, String>>of() : qmp.blockNodes();
             var overlaidDisks =
-                    checkpointedDisks(diskIndex -> isInLockstep || !PairQmp.areOverlaysMerged(blockNodes, diskIndex))
+                    checkpointedDisks(diskIndex ->
+                                    isInLockstep
+                                            || !PairQmp.areOverlaysMerged(blockNodes, diskIndex))
                             .map(DiskSpec::name)
                             .toList();
-            unmergedDisks.addAll(diskCopies.markOverlaysUnmerged(spec.name(), epoch, overlaidDisks));
+            unmergedDisks.addAll(
+                    diskCopies.markOverlaysUnmerged(spec.name(), epoch, overlaidDisks));
         }
 
         private Stream<DiskSpec> checkpointedDisks(IntPredicate filter) {
@@ -382,12 +391,15 @@ public final class Takeover {
                 }
                 var blockNodes = qmp.blockNodes();
                 for (var disk :
-                        checkpointedDisks(diskIndex -> PairQmp.areOverlaysMerged(blockNodes, diskIndex)).toList()) {
+                        checkpointedDisks(diskIndex ->
+                                        PairQmp.areOverlaysMerged(blockNodes, diskIndex))
+                                .toList()) {
                     if (unmergedDisks.remove(disk.name())) {
                         diskCopies.markMerged(spec.name(), epoch, disk);
                     }
                 }
-                if (checkpointedDisks(diskIndex -> !PairQmp.isOverlayMergeStopped(blockNodes, diskIndex))
+                if (checkpointedDisks(
+                                diskIndex -> !PairQmp.isOverlayMergeStopped(blockNodes, diskIndex))
                         .map(DiskSpec::name)
                         .noneMatch(unmergedDisks::contains)) {
                     return;

@@ -41,7 +41,8 @@ public record AccessGrant(String kind, String target) {
     /** Allows TCP connections to one port. */
     public static AccessGrant connect(String host, int port) {
         try {
-            var addressWithoutScopeId = InetAddress.getByAddress(InetAddress.getByName(host).getAddress());
+            var addressWithoutScopeId =
+                    InetAddress.getByAddress(InetAddress.getByName(host).getAddress());
             return new AccessGrant("connect", addressWithoutScopeId.getHostAddress() + ":" + port);
         } catch (UnknownHostException e) {
             throw new HypervisorException("Cannot resolve the address " + host + ".", true);

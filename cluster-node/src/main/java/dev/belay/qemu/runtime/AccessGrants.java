@@ -46,7 +46,8 @@ public record AccessGrants(Path file) {
             try {
                 var keptEntries =
                         Stream.of(Files.readString(file).split("\0"))
-                                .filter(entry -> !entry.isEmpty() && !entry.startsWith(purpose + " "));
+                                .filter(entry ->
+                                        !entry.isEmpty() && !entry.startsWith(purpose + " "));
                 var newEntries =
                         grants.stream()
                                 .map(grant ->

@@ -124,7 +124,8 @@ public final class ConsoleLogs {
 
     private static boolean isSavedLogOf(Path file, Optional<VmName> vm) {
         var matcher = SAVED_LOG_NAME.matcher(file.getFileName().toString());
-        return matcher.matches() && vm.map(VmName::value).orElse(matcher.group(1)).equals(matcher.group(1));
+        return matcher.matches()
+                && vm.map(VmName::value).orElse(matcher.group(1)).equals(matcher.group(1));
     }
 
     private static FileTime lastModified(Path file) {

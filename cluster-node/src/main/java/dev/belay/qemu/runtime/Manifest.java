@@ -21,6 +21,7 @@ import java.util.Optional;
  *
  * <p>The manifest lets Belay find every resource after a crash. It is written before the first
  * resource is created, and deleted after the last is released.
+ *
  * @param bootId the kernel's boot ID when the processes were started
  * @param qemu empty if QEMU has not started yet or the replica is a mirror
  * @param storage the storage daemon; empty until it has started, or if there are no disks

@@ -18,6 +18,7 @@ public record ProcessId(long pid, long startTicks) {
     public static final ProcessId NONE = new ProcessId(0, 0);
 
     private static final int STATE_INDEX = 0;
+
     /** An index into the result of {@link #readStat}, which begins at field 3. */
     private static final int START_TICKS_INDEX = 19;
 

@@ -105,7 +105,8 @@ public record BridgeView(
         var health =
                 port.isEmpty()
                         ? Health.UNKNOWN
-                        : !port.get().hasCarrier() || (gatewayUnreachable && isFailedOver(bridgeName))
+                        : !port.get().hasCarrier()
+                                        || (gatewayUnreachable && isFailedOver(bridgeName))
                                 ? Health.FAILED
                                 : gatewayUnreachable ? Health.DEGRADED : Health.HEALTHY;
         var reason =
@@ -142,7 +143,8 @@ public record BridgeView(
 
     public List<Link> uplinkCandidates(Link bridge) {
         var configuredUplink = configuredUplinks.get(bridge.name());
-        var ports = ports(bridge).stream().filter(port -> !port.name().startsWith(tapNames.prefix()));
+        var ports =
+                ports(bridge).stream().filter(port -> !port.name().startsWith(tapNames.prefix()));
         return configuredUplink == null
                 ? ports.filter(port -> !GUEST_DEVICE_KINDS.contains(port.kind())).toList()
                 : ports.filter(port -> port.name().equals(configuredUplink)).toList();
@@ -160,7 +162,8 @@ public record BridgeView(
         }
         if (bridge.spanningTree()) {
             return Optional.of(
-                    "%s has STP enabled, which delays forwarding on new ports".formatted(bridgeName));
+                    "%s has STP enabled, which delays forwarding on new ports"
+                            .formatted(bridgeName));
         }
         if (bridge.vlanAware()) {
             return Optional.of("%s has VLAN filtering enabled".formatted(bridgeName));

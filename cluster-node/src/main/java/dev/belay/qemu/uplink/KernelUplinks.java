@@ -50,16 +50,17 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The administrator's configuration is not changed. All state is kept in the kernel: a restarted
  * node finds the active failovers by inspecting the devices.
- *
  */
 public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(KernelUplinks.class);
     private static final Duration NETLINK_TIMEOUT = Duration.ofSeconds(5);
+
     /**
      * A tunnel's device alias records its failover ("detour"): bridge, borrower, lender and tunnel
      * ID.
      */
     private static final String ALIAS_FORMAT = "belay-detour %s %s %s %d";
+
     private static final Pattern ALIAS_PATTERN =
             Pattern.compile(
                     "belay-detour (\\S+) ([a-z][a-z0-9-]{0,39}) ([a-z][a-z0-9-]{0,39}) ([0-9]{1,8})");
@@ -68,6 +69,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     /**
      * The configuration of uplink failover.
+     *
      * @param uplinks each bridge's uplink; detected automatically for unlisted bridges
      * @param gateways each bridge's gateway; detected automatically for unlisted bridges
      * @param addressLookup returns a server's address on the cluster network
@@ -258,12 +260,16 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     private static String alias(UplinkFailover failover) {
         return ALIAS_FORMAT.formatted(
-                failover.bridge(), failover.uplinkBorrower(), failover.uplinkLender(), failover.tunnelId());
+                failover.bridge(),
+                failover.uplinkBorrower(),
+                failover.uplinkLender(),
+                failover.tunnelId());
     }
 
     @Override
     public CompletionStage<Void> prepareReroute(UplinkFailover failover) {
-        return submitChange((freshView, editor) -> ensureFailoverBridge(freshView, editor, failover));
+        return submitChange(
+                (freshView, editor) -> ensureFailoverBridge(freshView, editor, failover));
     }
 
     @Override
@@ -285,11 +291,13 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         var bridge = requireFailoverCapableBridge(freshView, failover.bridge());
         var failoverBridgeName = settings.deviceNames().failoverBridge(failover.bridge());
         if (freshView.link(failoverBridgeName).isEmpty()) {
-            editor.createBridge(failoverBridgeName, Taps.portMacAddress(failoverBridgeName), bridge.mtu());
+            editor.createBridge(
+                    failoverBridgeName, Taps.portMacAddress(failoverBridgeName), bridge.mtu());
             editor.bringUp(failoverBridgeName);
         }
         int bridgeIndex =
-                freshView.link(failoverBridgeName)
+                freshView
+                        .link(failoverBridgeName)
                         .or(() -> findCreatedLink(failoverBridgeName))
                         .map(Link::index)
                         .orElseThrow();
@@ -326,7 +334,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                     editor.attach(tap.name(), originalBridge.get().index());
                 }
             }
-            for (var device : List.of(settings.deviceNames().uplinkBorrowerTunnel(bridge), failoverBridgeName)) {
+            for (var device :
+                    List.of(
+                            settings.deviceNames().uplinkBorrowerTunnel(bridge),
+                            failoverBridgeName)) {
                 var link = freshView.link(device);
                 if (link.isPresent()) {
                     editor.delete(link.get());
@@ -342,7 +353,9 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     public CompletionStage<Void> lendUplink(UplinkFailover failover) {
         return submitChange((freshView, editor) -> {
             var bridge = requireFailoverCapableBridge(freshView, failover.bridge());
-            var tunnelName = settings.deviceNames().uplinkLenderTunnel(failover.bridge(), failover.uplinkBorrower());
+            var tunnelName =
+                    settings.deviceNames()
+                            .uplinkLenderTunnel(failover.bridge(), failover.uplinkBorrower());
             var existingTunnel = freshView.link(tunnelName);
             if (existingTunnel
                     .filter(link ->
@@ -365,7 +378,9 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         return submitChange((freshView, editor) -> {
             var tunnel =
                     freshView.link(
-                            settings.deviceNames().uplinkLenderTunnel(failover.bridge(), failover.uplinkBorrower()));
+                            settings.deviceNames()
+                                    .uplinkLenderTunnel(
+                                            failover.bridge(), failover.uplinkBorrower()));
             if (tunnel.filter(link -> belongsTo(link, failover)).isPresent()) {
                 editor.delete(tunnel.get());
             }
@@ -373,13 +388,15 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     private static Link requireFailoverCapableBridge(BridgeView freshView, String bridge) {
-        return freshView.link(bridge)
+        return freshView
+                .link(bridge)
                 .filter(Link::isBridge)
                 .filter(_ -> freshView.uplink(bridge).failoverBlocker().isEmpty())
                 .orElseThrow(() ->
                         new HypervisorException(
                                 "Uplink failover is not possible: "
-                                        + freshView.uplink(bridge)
+                                        + freshView
+                                                .uplink(bridge)
                                                 .failoverBlocker()
                                                 .orElse("no bridge"),
                                 true));

@@ -95,6 +95,7 @@ public final class Watchdog {
     /**
      * Makes the watchdog pause the child, rather than kill it, if the deadline is not extended.
      * This method blocks.
+     *
      * @return whether the watchdog accepted the change
      */
     public boolean enablePausing() {
@@ -154,6 +155,7 @@ public final class Watchdog {
      * Starts the program under a watchdog, which enforces the deadline from the outset. This method
      * blocks, usually briefly. On a busy server, the deadline may pass during the launch. The
      * launch is then retried with the latest deadline.
+     *
      * @param leaseDeadline supplies the latest deadline, and throws if the lease has expired
      * @param environment additions to the program's environment, as NAME=VALUE
      */

@@ -10,10 +10,11 @@ import java.util.Optional;
 /**
  * The contents of the status file in which a {@link Watchdog} records the state of its child
  * process.
+ *
  * @param childStartTicks the child's start time, in clock ticks since boot
  * @param state {@code running}, {@code exited:N}, {@code signalled:N}, {@code expired} (killed
- * because the server's lease expired) or {@code gone} (exited, but the status is unknown because
- * libvirt launched the process)
+ *     because the server's lease expired) or {@code gone} (exited, but the status is unknown
+ *     because libvirt launched the process)
  */
 public record WatchdogStatus(long watchdogPid, long childPid, long childStartTicks, String state) {
 

@@ -88,7 +88,8 @@ class UpdateCommandTest {
     }
 
     @Test
-    void refusesRollbackWhenPreviousReleaseDoesNotSupportSetting(@TempDir Path home) throws IOException {
+    void refusesRollbackWhenPreviousReleaseDoesNotSupportSetting(@TempDir Path home)
+            throws IOException {
         installTwoVersions(home);
         unsupportedSettings = List.of("belay.alerts.webhook");
 
@@ -125,8 +126,11 @@ class UpdateCommandTest {
     }
 
     @Test
-    void detectsThatJarsOfRunningProcessWereReplaced(@TempDir Path installDirectory) throws IOException {
-        var jar = Files.createDirectory(installDirectory.toRealPath().resolve("lib")).resolve("belay.jar");
+    void detectsThatJarsOfRunningProcessWereReplaced(@TempDir Path installDirectory)
+            throws IOException {
+        var jar =
+                Files.createDirectory(installDirectory.toRealPath().resolve("lib"))
+                        .resolve("belay.jar");
         Files.writeString(jar, "old");
         var process =
                 new ProcessBuilder("sh", "-c", "exec 3<\"$0\"; echo; read line", jar.toString())

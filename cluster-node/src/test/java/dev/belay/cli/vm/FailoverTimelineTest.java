@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the summary line of a failover timeline. */
 class FailoverTimelineTest {
-    private static String render(String targetJson, String totalMsJson) throws JsonProcessingException {
+    private static String render(String targetJson, String totalMsJson)
+            throws JsonProcessingException {
         var failover =
                 """
                 [{"number": 1, "cause": "server alpha is lost", "from": "alpha", "to": %s,

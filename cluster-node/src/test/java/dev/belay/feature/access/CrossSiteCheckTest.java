@@ -127,7 +127,8 @@ class CrossSiteCheckTest {
         var tls = Optional.of(SSLContext.getDefault());
 
         assertThat(findProblem(tls, HttpMethods.GET, "other.example.org", "")).isEmpty();
-        assertThat(findProblem(tls, HttpMethods.POST, "alpha", "https://other.example")).isPresent();
+        assertThat(findProblem(tls, HttpMethods.POST, "alpha", "https://other.example"))
+                .isPresent();
     }
 
     @ParameterizedTest
@@ -185,7 +186,8 @@ class CrossSiteCheckTest {
     @Test
     void healthCheckWithForeignHostReturnsOnlyReadiness() throws IOException {
         try (var node = new TestNode()) {
-            var response = sendRawRequest(node, "GET /api/v1/health/ready", "Host: other.example", "");
+            var response =
+                    sendRawRequest(node, "GET /api/v1/health/ready", "Host: other.example", "");
 
             assertThat(response).contains(" 200 ").endsWith("{\"ready\":true}");
         }
@@ -199,8 +201,8 @@ class CrossSiteCheckTest {
                 TestNode.validVmSpec("web"));
     }
 
-    private static String sendRawRequest(TestNode node, String methodAndPath, String headers, String body)
-            throws IOException {
+    private static String sendRawRequest(
+            TestNode node, String methodAndPath, String headers, String body) throws IOException {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), node.port())) {
             var request =
                     "%s HTTP/1.1\r\n%s\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"

@@ -58,7 +58,8 @@ class PasswordHashTest {
         "64,1,0,false",
         "4294967360,1,1,false"
     })
-    void acceptsOnlyCostWithinLimits(long memoryKiB, int iterations, int lanes, boolean isAccepted) {
+    void acceptsOnlyCostWithinLimits(
+            long memoryKiB, int iterations, int lanes, boolean isAccepted) {
         var text =
                 LIBARGON2_HASH.replace(
                         "m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memoryKiB, iterations, lanes));

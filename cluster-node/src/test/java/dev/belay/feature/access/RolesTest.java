@@ -162,7 +162,8 @@ class RolesTest {
         assertThat(responseStatus("PUT", "/images/a?url=invalid", SCOPED_OPERATOR)).isEqualTo(403);
         assertThat(responseStatus("POST", "/images/a/upload", SCOPED_OPERATOR)).isEqualTo(403);
         assertThat(responseStatus("POST", "/spread", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(responseStatus("POST", "/vms/web1/clone?as=web2", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/vms/web1/clone?as=web2", SCOPED_OPERATOR))
+                .isEqualTo(403);
         assertThat(responseStatus("POST", "/vms/shop/revert?to=a", SCOPED_OPERATOR)).isEqualTo(403);
         assertThat(responseStatus("GET", "/vms/shop/load", SCOPED_OPERATOR)).isEqualTo(403);
         assertThat(responseStatus("POST", "/arm", "operator")).isEqualTo(200);
@@ -195,12 +196,19 @@ class RolesTest {
         var allowedSpec =
                 "{\"name\": \"web1\", \"memoryMiB\": 64, \"disks\": [{\"name\": \"root\", \"kind\": \"mirrored\", \"sizeMiB\": 64}]}";
 
-        var response = send(vmCreationRequest(TestNode.validVmSpec("shop")), SCOPED_OPERATOR, REMOTE_ADDRESS);
+        var response =
+                send(
+                        vmCreationRequest(TestNode.validVmSpec("shop")),
+                        SCOPED_OPERATOR,
+                        REMOTE_ADDRESS);
         assertThat(response.status().intValue()).isEqualTo(403);
         assertThat(bodyJson(response).path("detail").asText())
                 .contains("'shop'", "operator of web*", "Nothing was changed");
         assertThat(
-                        send(vmCreationRequest(TestNode.validVmSpec("web1")), SCOPED_OPERATOR, REMOTE_ADDRESS)
+                        send(
+                                        vmCreationRequest(TestNode.validVmSpec("web1")),
+                                        SCOPED_OPERATOR,
+                                        REMOTE_ADDRESS)
                                 .status()
                                 .intValue())
                 .as("the specification refers to a kernel file")
@@ -295,7 +303,10 @@ class RolesTest {
     void responsesIncludeOnlyAccessibleVms() throws Exception {
         for (var name : List.of("web1", "shop")) {
             assertThat(
-                            send(vmCreationRequest(TestNode.validVmSpec(name)), "admin", REMOTE_ADDRESS)
+                            send(
+                                            vmCreationRequest(TestNode.validVmSpec(name)),
+                                            "admin",
+                                            REMOTE_ADDRESS)
                                     .status()
                                     .intValue())
                     .isEqualTo(201);

@@ -41,7 +41,9 @@ class AlertTransportsTest {
                         Webhook.NONE,
                         Optional.empty());
 
-        assertThat(transports.destinations().stream().map(destination -> destination.sendTest(ALERT)))
+        assertThat(
+                        transports.destinations().stream()
+                                .map(destination -> destination.sendTest(ALERT)))
                 .containsExactly(DeliveryResult.sent("command"));
 
         assertThat(Files.readString(outputFile))
@@ -62,7 +64,8 @@ class AlertTransportsTest {
                                         "echo no mail server; exit 3",
                                         Webhook.NONE,
                                         Optional.empty())
-                                .destinations().stream().map(destination -> destination.sendTest(ALERT)))
+                                .destinations().stream()
+                                        .map(destination -> destination.sendTest(ALERT)))
                 .containsExactly(
                         DeliveryResult.failed("command", "exited with status 3. no mail server"));
     }

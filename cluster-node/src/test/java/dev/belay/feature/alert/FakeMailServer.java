@@ -93,7 +93,9 @@ final class FakeMailServer implements AutoCloseable {
                     sendLine(client, "250-mail.example.org");
                     sendLine(
                             client,
-                            tlsContext.isPresent() && !isEncrypted ? "250 STARTTLS" : "250 AUTH PLAIN");
+                            tlsContext.isPresent() && !isEncrypted
+                                    ? "250 STARTTLS"
+                                    : "250 AUTH PLAIN");
                 }
                 case "STARTTLS" -> {
                     sendLine(client, "220 go ahead");
@@ -120,7 +122,8 @@ final class FakeMailServer implements AutoCloseable {
                             dataLine = reader.readLine()) {
                         lines.add(dataLine);
                     }
-                    receivedMails.add(new Mail(isEncrypted, credentials, List.copyOf(recipients), lines));
+                    receivedMails.add(
+                            new Mail(isEncrypted, credentials, List.copyOf(recipients), lines));
                     sendLine(client, "250 2.0.0 queued as 4711");
                 }
                 default -> sendLine(client, "250 ok");
@@ -131,7 +134,8 @@ final class FakeMailServer implements AutoCloseable {
     private Socket upgradeToTls(Socket client) throws IOException {
         var tlsSocket =
                 (SSLSocket)
-                        tlsContext.orElseThrow()
+                        tlsContext
+                                .orElseThrow()
                                 .getSocketFactory()
                                 .createSocket(client, null, client.getPort(), true);
         tlsSocket.setUseClientMode(false);

@@ -42,7 +42,8 @@ class WebhookTest {
                 .contains("text", "over", "begun", "concern");
         assertThat(payloadBodyFor("https://hooks.slack.com/services/T/B/x").path("text").asText())
                 .contains("&lt;!channel&gt;");
-        assertThat(payloadBodyFor("https://discord.com/api/webhooks/1/x/slack").has("text")).isTrue();
+        assertThat(payloadBodyFor("https://discord.com/api/webhooks/1/x/slack").has("text"))
+                .isTrue();
         var discord = payloadBodyFor("https://discord.com/api/webhooks/1/x?wait=true");
         assertThat(discord.path("content").asText())
                 .startsWith("web is down")

@@ -42,6 +42,7 @@ class DailyBackupsTest {
     private static final VmName WEB = new VmName("web");
     private static final AuditRecord AUDIT_ENTRY =
             new AuditRecord(FakeCluster.START_TIME, "root", "", "", "");
+
     /** The last progress line of a successful backup. */
     private static final String SUCCESS_OUTPUT =
             "{\"done\":true,\"server\":\"alpha\",\"folder\":\"/backup/web-1\"}\n";

@@ -35,7 +35,8 @@ class SnapshotRecorderTest {
         recorder.finalizeAbandonedSnapshots(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);
 
-        new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA).finalizeAbandonedSnapshots(false);
+        new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA)
+                .finalizeAbandonedSnapshots(false);
         assertThat(owners.findByName(WEB).orElseThrow().snapshots().getFirst().error())
                 .contains("alpha", "restarted");
     }

@@ -52,7 +52,8 @@ class DrillRunnerTest {
 
         @Override
         public CompletionStage<DrillReply> ask(
-                ServerName server, Function<ActorRef<DrillReply>, DrillActor.Message> requestFactory) {
+                ServerName server,
+                Function<ActorRef<DrillReply>, DrillActor.Message> requestFactory) {
             tell(server, requestFactory.apply(testKit.<DrillReply>createTestProbe().ref()));
             return CompletableFuture.completedFuture(new DrillReply(refusal));
         }

@@ -149,7 +149,8 @@ class ImageApiTest {
                 .isEqualTo(202);
         assertThat(node.send("DELETE", IMAGES_PATH + "/win.iso", "", "").status()).isEqualTo(200);
         assertThat(node.get(IMAGES_PATH).body()).isEmpty();
-        assertProblem(node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""), 404, "image-not-found");
+        assertProblem(
+                node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""), 404, "image-not-found");
     }
 
     @Test
@@ -166,7 +167,11 @@ class ImageApiTest {
                 () -> node.cluster.deliver(db.name(), new VmInput.Create(db, false));
 
         assertProblem(
-                node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM db");
+                node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""),
+                409,
+                "conflict",
+                "in use",
+                "VM db");
 
         assertThat(node.get(IMAGES_PATH).body().at("/0/name").asText()).isEqualTo("win.iso");
     }
@@ -178,7 +183,10 @@ class ImageApiTest {
         node.cluster.isPartitioned = true;
 
         assertProblem(
-                node.send("DELETE", IMAGES_PATH + "/debian", "", ""), 503, "not-ready", "out of date");
+                node.send("DELETE", IMAGES_PATH + "/debian", "", ""),
+                503,
+                "not-ready",
+                "out of date");
 
         assertThat(node.get(IMAGES_PATH).body().at("/0/name").asText()).isEqualTo("debian");
     }
@@ -219,7 +227,11 @@ class ImageApiTest {
 
     @Test
     void rejectsInvalidFilesAndImageNames() {
-        assertProblem(node.send("PUT", IMAGES_PATH + "/debian", "", ""), 400, "invalid-parameter", "from");
+        assertProblem(
+                node.send("PUT", IMAGES_PATH + "/debian", "", ""),
+                400,
+                "invalid-parameter",
+                "from");
         assertProblem(
                 node.send("PUT", IMAGES_PATH + "/debian?from=a.img", "", ""),
                 400,

@@ -46,7 +46,8 @@ class ImageTransferTest {
                 new TestNode(cluster -> {
                     cluster.imageTransfer =
                             Optional.of(new ImageTransfer(uploadDirectory, _ -> freeBytes.get()));
-                    cluster.onImageAdded = file -> addedImageSizes.add(Path.of(file).toFile().length());
+                    cluster.onImageAdded =
+                            file -> addedImageSizes.add(Path.of(file).toFile().length());
                 });
         webServer = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         Map.of("/moved", "/whole", "/loop", "/loop", "/file", directory.toUri().toString())
@@ -102,7 +103,11 @@ class ImageTransferTest {
     @Test
     void uploadMayExceedRequestBodyLimit() {
         assertThat(
-                        node.send("POST", IMAGES_PATH + "/a/upload", "application/octet-stream", CONTENT)
+                        node.send(
+                                        "POST",
+                                        IMAGES_PATH + "/a/upload",
+                                        "application/octet-stream",
+                                        CONTENT)
                                 .raw()
                                 .body())
                 .contains("\"done\":true");
@@ -136,7 +141,11 @@ class ImageTransferTest {
         freeBytes.set(100 << 20);
 
         assertThat(
-                        node.send("POST", IMAGES_PATH + "/a/upload", "application/octet-stream", "small")
+                        node.send(
+                                        "POST",
+                                        IMAGES_PATH + "/a/upload",
+                                        "application/octet-stream",
+                                        "small")
                                 .body()
                                 .path("detail")
                                 .asText())
@@ -151,7 +160,9 @@ class ImageTransferTest {
         assertThat(download("/loop")).contains("more than 5 times");
         assertThat(download("/file")).contains("not HTTP or HTTPS");
         assertThat(download("/short")).contains("Cannot download", "truncated");
-        assertThat(node.send("PUT", IMAGES_PATH + "/a?url=" + uploadDirectory.toUri(), "", "").status())
+        assertThat(
+                        node.send("PUT", IMAGES_PATH + "/a?url=" + uploadDirectory.toUri(), "", "")
+                                .status())
                 .isEqualTo(400);
         assertThat(addedImageSizes).isEmpty();
 

@@ -179,7 +179,8 @@ class ImportApiTest {
 
         assertRefused(
                 Files.write(
-                        exportWriter.directory().resolve("vm.vmx"), exportWriter.descriptions(vmdk).vmx()),
+                        exportWriter.directory().resolve("vm.vmx"),
+                        exportWriter.descriptions(vmdk).vmx()),
                 "split-s002.vmdk is truncated");
     }
 
@@ -328,7 +329,8 @@ class ImportApiTest {
             rawDisk.writeBytes("EFI PART");
         }
 
-        assertThat(runImport(exportWriter.write(Exports.Format.XVA))).contains("partitioned for 4 KiB");
+        assertThat(runImport(exportWriter.write(Exports.Format.XVA)))
+                .contains("partitioned for 4 KiB");
     }
 
     @Test
@@ -339,7 +341,8 @@ class ImportApiTest {
                 ("x" + "\0".repeat(8191)).repeat(1536));
         runImport(configFile);
 
-        runShellInExport("test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
+        runShellInExport(
+                "test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
     }
 
     @Test
@@ -417,7 +420,8 @@ class ImportApiTest {
         var vmx = exportWriter.write(Exports.Format.VMX);
         var base = vmx.resolveSibling("base.vmdk");
         Files.writeString(
-                base, Files.readString(base).replace("base-flat.vmdk", exportWriter.disk().toString()));
+                base,
+                Files.readString(base).replace("base-flat.vmdk", exportWriter.disk().toString()));
         assertRefused(vmx, exportWriter.disk().toString(), "not a regular file inside");
 
         var xml = exportWriter.write(Exports.Format.LIBVIRT);
@@ -476,7 +480,10 @@ class ImportApiTest {
         var configFile = exportWriter.write(Exports.Format.PROXMOX);
         Files.delete(configFile.resolveSibling("vm-100-disk-0.raw"));
 
-        var vm = postImport("?dryRun=true", configFile, ", \"networks\": [\"br0\"]").body().at("/vms/0");
+        var vm =
+                postImport("?dryRun=true", configFile, ", \"networks\": [\"br0\"]")
+                        .body()
+                        .at("/vms/0");
 
         assertThat(vm.at("/file/nics/0/mac").asText()).isEqualTo(exportWriter.mac());
         assertThat(vm.path("warnings").toString()).contains("--disk virtio0=PATH");

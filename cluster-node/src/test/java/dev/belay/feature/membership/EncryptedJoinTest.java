@@ -40,7 +40,9 @@ class EncryptedJoinTest {
     private final TestNode node = new TestNode();
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "join-port");
     private final HttpClient client =
-            HttpClient.newBuilder().sslContext(ClientTls.pinnedToIfPresent(Optional.empty())).build();
+            HttpClient.newBuilder()
+                    .sslContext(ClientTls.pinnedToIfPresent(Optional.empty()))
+                    .build();
 
     @TempDir private Path directory;
     private int port;
@@ -79,7 +81,8 @@ class EncryptedJoinTest {
                 .isCompleted();
     }
 
-    private static EncryptionInput publishKeyInput(ServerName name, String address, char keyCharacter) {
+    private static EncryptionInput publishKeyInput(
+            ServerName name, String address, char keyCharacter) {
         return new EncryptionInput.PublishKey(
                 new NodeKey(
                         name, address, String.valueOf(keyCharacter).repeat(43) + "=", true, true));

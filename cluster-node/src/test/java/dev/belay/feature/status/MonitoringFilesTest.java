@@ -76,7 +76,9 @@ class MonitoringFilesTest {
                 new YAMLMapper()
                         .readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-alerts.yaml")));
 
-        assertThat(rules.findValuesAsText("alert")).hasSameSizeAs(promQlExpressions(rules)).isNotEmpty();
+        assertThat(rules.findValuesAsText("alert"))
+                .hasSameSizeAs(promQlExpressions(rules))
+                .isNotEmpty();
         assertMetricsExported(promQlExpressions(rules));
     }
 }

@@ -46,7 +46,8 @@ class ConsoleSelectionTest {
                         ALPHA, new ConsoleLog(new Epoch(1), "first"),
                         BRAVO, new ConsoleLog(new Epoch(2), "second copy"));
         var runningVm =
-                new VmState.Running(VM, new ReplicaId(WEB, new Epoch(1), ALPHA, new Incarnation(1)));
+                new VmState.Running(
+                        VM, new ReplicaId(WEB, new Epoch(1), ALPHA, new Incarnation(1)));
 
         assertThat(select(runningVm, logs)).hasValue(new Console(ALPHA, "first"));
         assertThat(select(new VmState.Stopped(VM), logs))

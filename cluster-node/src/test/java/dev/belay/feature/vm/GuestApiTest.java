@@ -58,7 +58,8 @@ class GuestApiTest {
         }
     }
 
-    private WebSocket openWebSocket(String path, RecordingListener listener, String... headerNameAndValue)
+    private WebSocket openWebSocket(
+            String path, RecordingListener listener, String... headerNameAndValue)
             throws Exception {
         var builder = client.newWebSocketBuilder();
         if (headerNameAndValue.length > 0) {

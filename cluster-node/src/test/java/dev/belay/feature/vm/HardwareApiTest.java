@@ -108,9 +108,14 @@ class HardwareApiTest {
                                                 "raw",
                                                 8)));
 
-        node.send("POST", "/api/v1/vms", "application/json", SpecFields.toJson(legacySpec).toString());
+        node.send(
+                "POST",
+                "/api/v1/vms",
+                "application/json",
+                SpecFields.toJson(legacySpec).toString());
 
-        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.UNSPECIFIED);
+        assertThat(node.cluster.vms().getFirst().vm().spec().hardware())
+                .isEqualTo(Hardware.UNSPECIFIED);
     }
 
     @Test
@@ -143,13 +148,16 @@ class HardwareApiTest {
 
     @Test
     void legacyVmGetsNewHardwareOnlyOnRequest() {
-        createStoppedVm(WINDOWS_FIELDS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
+        createStoppedVm(
+                WINDOWS_FIELDS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
 
         sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpus: 2");
-        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.UNSPECIFIED);
+        assertThat(node.cluster.vms().getFirst().vm().spec().hardware())
+                .isEqualTo(Hardware.UNSPECIFIED);
 
         var changedVm =
-                sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes").body();
+                sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes")
+                        .body();
         assertThat(changedVm.path("cpu").asText()).startsWith("x86-64-v");
         assertThat(changedVm.path("uuid").asText()).hasSize(36);
         assertThat(changedVm.path("disks")).hasSize(2);
@@ -170,7 +178,10 @@ class HardwareApiTest {
 
     @Test
     void nicKeepsMacAndSlotAcrossSpecUpdates() {
-        var mac = createStoppedVm(", nics: [{bridge: br0}, {bridge: br1}]").at("/nics/1/mac").asText();
+        var mac =
+                createStoppedVm(", nics: [{bridge: br0}, {bridge: br1}]")
+                        .at("/nics/1/mac")
+                        .asText();
         var nicFields = ", nics: [{bridge: br1}]";
 
         var changedVm = sendSpec("PUT", WEB_PATH, nicFields).body();
@@ -179,7 +190,8 @@ class HardwareApiTest {
                 .isEqualTo(mac)
                 .isEqualTo(NicAddresses.generateMac(new VmName("web"), 1));
         assertThat(changedVm.at("/nics/0/slot").asInt()).isEqualTo(1);
-        assertThat(sendSpec("POST", "/api/v1/vms?ifMissing=true", nicFields).status()).isEqualTo(200);
+        assertThat(sendSpec("POST", "/api/v1/vms?ifMissing=true", nicFields).status())
+                .isEqualTo(200);
         assertThat(
                         node.send("PUT", WEB_PATH, "application/json", changedVm.toString())
                                 .body()

@@ -26,8 +26,7 @@ class VerifyResourceTest {
         var thrown =
                 catchThrowable(() ->
                         VerifyResource.awaitServerReply(
-                                mirror,
-                                CompletableFuture.failedFuture(new TimeoutException())));
+                                mirror, CompletableFuture.failedFuture(new TimeoutException())));
 
         var problem = ExceptionMapper.toProblem(thrown, "verify");
 

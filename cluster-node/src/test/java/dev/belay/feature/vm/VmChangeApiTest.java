@@ -136,7 +136,8 @@ class VmChangeApiTest {
                         List.of());
         var refusal = sendYaml("PUT", cdromPath, "image: /srv/b.iso");
         assertThat(refusal.status()).isEqualTo(422);
-        assertThat(errorDetail(refusal)).contains("Cannot insert", "server alpha", missingIsoMessage);
+        assertThat(errorDetail(refusal))
+                .contains("Cannot insert", "server alpha", missingIsoMessage);
         assertThat(errorDetail(sendYaml("PUT", cdromPath, "image: b.iso"))).contains("absolute");
         assertThat(errorDetail(sendYaml("PUT", cdromPath, "{}"))).contains("image: missing");
         assertThat(errorDetail(sendYaml("PUT", WEB_PATH + "/cdroms/cd", "image: /srv/a.iso")))
@@ -149,7 +150,8 @@ class VmChangeApiTest {
         var imageSpec = spec(128, 64).replace("sizeMiB: 64", "image: /srv/web.raw");
         assertThat(sendYaml("POST", VMS_PATH, imageSpec).status()).isEqualTo(201);
         assertThat(node.post(WEB_PATH + "/stop").status()).isEqualTo(202);
-        assertThat(errorDetail(sendYaml("PUT", WEB_PATH, spec(128, 64)))).contains("determine the size");
+        assertThat(errorDetail(sendYaml("PUT", WEB_PATH, spec(128, 64))))
+                .contains("determine the size");
 
         node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
         var shrinkResponse = sendYaml("PUT", WEB_PATH, spec(128, 63));
@@ -192,7 +194,8 @@ class VmChangeApiTest {
                 .contains("orphaned disks: root", "alpha", "--with-old-disks=e2");
 
         node.send("DELETE", WEB_PATH + "?force=true", "", "");
-        assertThat(errorDetail(createWebVm("?disks=kept"))).contains("Select one", "e2 (root", "e4 (root");
+        assertThat(errorDetail(createWebVm("?disks=kept")))
+                .contains("Select one", "e2 (root", "e4 (root");
         var reuseResponse = createWebVm("?disks=e2");
         assertThat(reuseResponse.status()).isEqualTo(201);
         assertThat(reuseResponse.body().path("warnings").toString())
@@ -337,7 +340,8 @@ class VmChangeApiTest {
                 new ServerQueryHandler.StorageStatusResponse(true, Optional.empty());
         assertThat(errorDetail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("in progress");
         node.cluster.respondsToStorageQueries = false;
-        assertThat(errorDetail(sendYaml("PUT", WEB_PATH, spec(128, 99)))).contains("may be backing up");
+        assertThat(errorDetail(sendYaml("PUT", WEB_PATH, spec(128, 99))))
+                .contains("may be backing up");
         node.cluster.respondsToStorageQueries = true;
 
         node.cluster.storageStatus =

@@ -68,7 +68,8 @@ class VmCreationTest {
         var response =
                 create(
                         "",
-                        "%s\n---\n%s".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
+                        "%s\n---\n%s"
+                                .formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.body()).hasSize(2);
@@ -95,7 +96,9 @@ class VmCreationTest {
         node.cluster.rejectedVm = "db";
 
         var response =
-                create("", "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
+                create(
+                        "",
+                        "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
         assertProblem(response, 409, "conflict", "rolled back");
         assertThat(node.get("/api/v1/vms").body()).isEmpty();
@@ -113,7 +116,9 @@ class VmCreationTest {
         node.cluster.repliesToDrop.set(1);
 
         var response =
-                create("", "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
+                create(
+                        "",
+                        "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
         assertThat(response.body().path("detail").asText())
                 .contains("may not have created web", "before deleting");

@@ -128,7 +128,8 @@ class RealBackupCopyTest {
     void backupWaitsInQueueAndThenReportsProgress() throws IOException {
         var queue = new BulkQueue();
         var occupiedSlots =
-                Stream.generate(() -> queue.acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {}))
+                Stream.generate(() ->
+                                queue.acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {}))
                         .limit(2)
                         .toList();
         var disk = Files.writeString(dir.resolve("root.raw"), "x".repeat(8192));
@@ -165,7 +166,8 @@ class RealBackupCopyTest {
     @ValueSource(ints = {0, 600_000})
     void fallsBackToFullBackupWhenPreviousBackupIsDamaged(int offset) throws IOException {
         putRandomBlock(0, 1_000_000);
-        try (var image = new RandomAccessFile(backUpAndVerify(8 * MIB).path() + "/root.qcow2", "rw")) {
+        try (var image =
+                new RandomAccessFile(backUpAndVerify(8 * MIB).path() + "/root.qcow2", "rw")) {
             image.seek(offset);
             image.writeLong(1);
         }

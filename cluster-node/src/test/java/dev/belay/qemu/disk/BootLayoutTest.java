@@ -26,7 +26,8 @@ class BootLayoutTest {
     @Test
     void infersFirmwareFromPartitionTable() {
         assertThat(BootLayout.of(new byte[0])).isEqualTo(BootLayout.EITHER_OR_UNKNOWN);
-        assertThat(BootLayout.of(writeGptWithEfiPartition().array())).isEqualTo(BootLayout.UEFI_ONLY);
+        assertThat(BootLayout.of(writeGptWithEfiPartition().array()))
+                .isEqualTo(BootLayout.UEFI_ONLY);
         assertThat(BootLayout.of(disk.put(0, (byte) 0xEB).array()))
                 .isEqualTo(BootLayout.PROBABLY_UEFI_ONLY);
         disk.put(1152, "Hah!IdontNeedEFI".getBytes(StandardCharsets.US_ASCII));

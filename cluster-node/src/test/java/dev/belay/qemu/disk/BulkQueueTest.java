@@ -74,7 +74,8 @@ class BulkQueueTest {
 
         queue.acquireIfLarge(thresholdBytes - 1, urgency, 0, "small", failIfQueued).close();
 
-        assertThatThrownBy(() -> queue.acquireIfLarge(thresholdBytes, urgency, 0, "large", failIfQueued))
+        assertThatThrownBy(() ->
+                        queue.acquireIfLarge(thresholdBytes, urgency, 0, "large", failIfQueued))
                 .hasMessage("a and b");
     }
 
@@ -96,7 +97,9 @@ class BulkQueueTest {
         var jobQueued = new CompletableFuture<String>();
         var slot =
                 CompletableFuture.supplyAsync(
-                        () -> queue.acquire(Urgency.RESYNC, priority, "queued", jobQueued::complete),
+                        () ->
+                                queue.acquire(
+                                        Urgency.RESYNC, priority, "queued", jobQueued::complete),
                         Thread::startVirtualThread);
         jobQueued.join();
         return slot;

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskChecksumsTest {
     private static final int MAX_RANGES = 100;
     private static final int CHUNK_BYTES = 256 * 1024;
+
     /** The key is even, because an odd key selects the legacy hash function. */
     private static final long HASH_KEY = 4;
 
@@ -51,7 +52,10 @@ class DiskChecksumsTest {
     private static List<Range> differingRanges(Path disk, Path peerDisk) throws IOException {
         try (var localChecksums = checksums(disk);
                 var peerChecksums = checksums(peerDisk)) {
-            var ranges = localChecksums.differingChunks(hashReader(peerChecksums)).coveringRanges(MAX_RANGES);
+            var ranges =
+                    localChecksums
+                            .differingChunks(hashReader(peerChecksums))
+                            .coveringRanges(MAX_RANGES);
             assertThat(peerChecksums.differingChunks(hashReader(localChecksums)).ranges())
                     .containsExactlyElementsOf(ranges);
             return ranges;
@@ -129,7 +133,8 @@ class DiskChecksumsTest {
         var checksums = checksums(disk);
         var emptyDiskChecksums = checksums(createDisk("peer", DISK_BYTES));
 
-        assertThat(checksums.differingChunks(hashReader(emptyDiskChecksums)).coveringRanges(4)).hasSize(4);
+        assertThat(checksums.differingChunks(hashReader(emptyDiskChecksums)).coveringRanges(4))
+                .hasSize(4);
         assertThat(checksums.differingChunks(hashReader(emptyDiskChecksums)).coveringRanges(3))
                 .containsExactly(new Range(0, 7 * CHUNK_BYTES));
     }

@@ -116,7 +116,8 @@ class RealDiskCopyFilesTest {
             writeBlock(diskCopies.paths().hiddenOverlay(VM, disk, EPOCH), 8192, 65);
             writeBlock(diskCopies.paths().activeOverlay(VM, disk, EPOCH), 8192, 66);
         }
-        diskCopies.markOverlaysUnmerged(VM, EPOCH, spec.disks().stream().map(DiskSpec::name).toList());
+        diskCopies.markOverlaysUnmerged(
+                VM, EPOCH, spec.disks().stream().map(DiskSpec::name).toList());
         diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
         for (var disk : spec.disks()) {
             assertThat(readByte(diskCopies.paths().diskFile(VM, disk), 0)).isEqualTo(65);

@@ -23,7 +23,10 @@ class KvmCheckTest {
 
     private Optional<String> findFailure(String fakeQemuScript) {
         return new KvmCheck(
-                        TestProgram.writeScript(dir.resolve("qemu"), "#!/bin/sh\n" + fakeQemuScript), dir, dir)
+                        TestProgram.writeScript(
+                                dir.resolve("qemu"), "#!/bin/sh\n" + fakeQemuScript),
+                        dir,
+                        dir)
                 .bootAndFindFailure();
     }
 

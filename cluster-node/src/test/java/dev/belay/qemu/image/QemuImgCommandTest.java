@@ -23,7 +23,8 @@ class QemuImgCommandTest {
     @Test
     void runsAtLowPriorityWithArgumentsInOrder(@TempDir Path directory) {
         var command =
-                QemuImgCommand.convert(settingsWithFakeQemuImg(directory, "printf '%s|' \"$@\"; nice"))
+                QemuImgCommand.convert(
+                                settingsWithFakeQemuImg(directory, "printf '%s|' \"$@\"; nice"))
                         .withLowPriority("-n", "39")
                         .withoutSmallHoles()
                         .withDirectWrites(true)
@@ -35,7 +36,8 @@ class QemuImgCommandTest {
     @Test
     void streamsExtentsSeparatelyFromWarnings(@TempDir Path directory) {
         var settings =
-                settingsWithFakeQemuImg(directory, "echo slow >&2; echo '[{\"start\":0},{\"start\":512}]'");
+                settingsWithFakeQemuImg(
+                        directory, "echo slow >&2; echo '[{\"start\":0},{\"start\":512}]'");
         var starts = new ArrayList<Integer>();
         var result =
                 QemuImgCommand.of(settings, "map")

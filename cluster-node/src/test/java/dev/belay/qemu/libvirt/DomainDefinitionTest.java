@@ -92,7 +92,9 @@ class DomainDefinitionTest {
     @Test
     void startDefinitionKeepsDiskIdButOmitsFile() {
         assertThat(
-                        new StartDefinition(parseSpec(XML.formatted("")), StartDirectory.withRandomName())
+                        new StartDefinition(
+                                        parseSpec(XML.formatted("")),
+                                        StartDirectory.withRandomName())
                                 .forQemu(List.of("tap0"), List.of())
                                 .toXml())
                 .contains("drive-scsi0-0-0-3", "tap0")
@@ -102,7 +104,9 @@ class DomainDefinitionTest {
     @Test
     void startDefinitionUsesQmpOptionInsteadOfMon() {
         assertThat(
-                        new StartDefinition(parseSpec(XML.formatted("")), StartDirectory.withRandomName())
+                        new StartDefinition(
+                                        parseSpec(XML.formatted("")),
+                                        StartDirectory.withRandomName())
                                 .forQemu(List.of("tap0"), List.of())
                                 .toXml())
                 .containsSubsequence("-qmp", "chardev:qmp0")

@@ -63,7 +63,9 @@ class HeldFramesTest {
         assertThat(asSeenAtTap(releasedFrames.getFirst(), VNET_HEADER_BYTES))
                 .isEqualTo(frameMarkedAsReleased);
         heldFrames.onTapPacket(frameMarkedAsReleased);
-        assertThat(heldFrames.onTapPacket(asSeenAtTap(heldFrames.createTicket(), VNET_HEADER_BYTES)))
+        assertThat(
+                        heldFrames.onTapPacket(
+                                asSeenAtTap(heldFrames.createTicket(), VNET_HEADER_BYTES)))
                 .hasSize(1);
         assertThat(heldFrames.isEmpty()).isTrue();
     }
@@ -75,7 +77,9 @@ class HeldFramesTest {
         previousProcess.onTapPacket(ipv6Frame(6, 1, 80));
         heldFrames.onTapPacket(ipv6Frame(6, 1, 80));
 
-        assertThat(heldFrames.onTapPacket(asSeenAtTap(previousProcess.createTicket(), VNET_HEADER_BYTES)))
+        assertThat(
+                        heldFrames.onTapPacket(
+                                asSeenAtTap(previousProcess.createTicket(), VNET_HEADER_BYTES)))
                 .isEmpty();
     }
 

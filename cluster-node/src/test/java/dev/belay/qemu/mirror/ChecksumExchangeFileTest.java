@@ -81,10 +81,12 @@ class ChecksumExchangeFileTest {
         try (var file = ChecksumExchangeFile.create(exchangePath(), DISK_BYTES)) {
             file.writeResponse(68, checksums);
             writeRequest(69);
-            assertThatThrownBy(() -> ResponseHeader.parse(readExchangeFile()).requireMatch(69, DISK_BYTES))
+            assertThatThrownBy(() ->
+                            ResponseHeader.parse(readExchangeFile()).requireMatch(69, DISK_BYTES))
                     .hasMessageContaining("expected checksums");
             file.writeProgress(DISK_BYTES, 0, 7);
-            assertThatThrownBy(() -> ResponseHeader.parse(readExchangeFile()).requireMatch(68, DISK_BYTES))
+            assertThatThrownBy(() ->
+                            ResponseHeader.parse(readExchangeFile()).requireMatch(68, DISK_BYTES))
                     .hasMessageContaining("expected checksums");
         }
     }
@@ -93,8 +95,9 @@ class ChecksumExchangeFileTest {
     void rejectsResponseForDifferentDiskSize() throws IOException {
         try (var file = ChecksumExchangeFile.create(exchangePath(), DISK_BYTES)) {
             file.writeResponse(68, checksums);
-            assertThatThrownBy(
-                            () -> ResponseHeader.parse(readExchangeFile()).requireMatch(68, DISK_BYTES + 512))
+            assertThatThrownBy(() ->
+                            ResponseHeader.parse(readExchangeFile())
+                                    .requireMatch(68, DISK_BYTES + 512))
                     .hasMessageContaining("expected checksums");
         }
     }

@@ -48,7 +48,8 @@ class CopyBeforeWriteProbeTest {
             qmp.run("blockdev-backup", backupJobArgs());
             // This write forces a copy of the old block long before the job reaches that block.
             write(qmp, "cbw-filter", OFFSET_NEAR_END);
-            await().atMost(TIMEOUT).until(() -> backupJob(qmp).path("status").asText().equals("pending"));
+            await().atMost(TIMEOUT)
+                    .until(() -> backupJob(qmp).path("status").asText().equals("pending"));
             assertThat(backupJob(qmp).has("error")).isFalse();
             assertThat(new CopyBeforeWriteProbe(qmp, "cbw-filter").isSnapshotIntact())
                     .isEqualTo(!injectError);

@@ -17,7 +17,8 @@ class DiskAllocationTest {
 
     @TempDir private Path directory;
 
-    private DiskAllocation allocationOfSparseDisk(long size, long... dataOffsets) throws IOException {
+    private DiskAllocation allocationOfSparseDisk(long size, long... dataOffsets)
+            throws IOException {
         var path = directory.resolve("root.raw");
         try (var file = new RandomAccessFile(path.toFile(), "rw")) {
             file.setLength(size);
@@ -54,7 +55,9 @@ class DiskAllocationTest {
         for (int second = 0; second <= 4; second++) {
             long copiedBytes = allocation.dataBytesBefore(second * allocation.totalDataBytes() / 8);
             estimator.recordProgress(
-                    copiedBytes, allocation.totalDataBytes() - copiedBytes, Duration.ofSeconds(second));
+                    copiedBytes,
+                    allocation.totalDataBytes() - copiedBytes,
+                    Duration.ofSeconds(second));
         }
 
         assertThat(estimator.remainingTime()).contains(Duration.ofSeconds(4));

@@ -87,7 +87,9 @@ class GuestClockTest {
         simulatePause(Duration.ofMillis(900));
         guestClock.start();
         awaitUntil(() -> commandCount("guest-set-time") >= 2);
-        assertThat(guestClock.uncorrectedLag()).as("a lag below one second is not reported").isEmpty();
+        assertThat(guestClock.uncorrectedLag())
+                .as("a lag below one second is not reported")
+                .isEmpty();
 
         simulatePause(Duration.ofSeconds(2));
 

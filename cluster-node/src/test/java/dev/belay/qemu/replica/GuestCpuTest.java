@@ -13,7 +13,8 @@ class GuestCpuTest {
     @Test
     void includesQemuErrorWhenModelIsRejected() {
         assertThatThrownBy(() ->
-                        GuestCpu.fromProbeResult(new Tool.Result(1, "CPU model 'host' requires KVM"), "host"))
+                        GuestCpu.fromProbeResult(
+                                new Tool.Result(1, "CPU model 'host' requires KVM"), "host"))
                 .hasMessageContaining("'host' requires KVM");
     }
 

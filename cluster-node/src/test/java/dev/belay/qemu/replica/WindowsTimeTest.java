@@ -25,7 +25,8 @@ class WindowsTimeTest {
         assertThat(QemuCommand.environment(spec, now)).isEmpty();
         assertThat(
                         QemuCommand.environment(
-                                spec.withHardware(Hardware.UNSPECIFIED.withTimeZone(Optional.of(zone))),
+                                spec.withHardware(
+                                        Hardware.UNSPECIFIED.withTimeZone(Optional.of(zone))),
                                 now))
                 .containsExactly(expected);
     }

@@ -132,12 +132,9 @@ class PairCommandsAndFilesTest {
     void secondaryHasSameGuestDevicesAsStandaloneVm() throws IOException {
         var settings = settings(Path.of("/run/belay"), Path.of("/var/lib/belay"));
         var manifest =
-                Manifest.starting(
-                                SECONDARY, spec(ROOT_DISK), List.of("bly0.0"), List.of())
+                Manifest.starting(SECONDARY, spec(ROOT_DISK), List.of("bly0.0"), List.of())
                         .withNbdPort(4711);
-        var files =
-                ReplicaFiles.of(
-                        settings.runDir(), SECONDARY.vm(), SECONDARY.epoch());
+        var files = ReplicaFiles.of(settings.runDir(), SECONDARY.vm(), SECONDARY.epoch());
         var args = PairQemuArguments.secondaryArgs(settings, "pc-i440fx-11.1", manifest, files);
         assertThat(String.join(" ", args).replace(" -", "\n-") + "\n")
                 .isEqualTo(EXPECTED_SECONDARY_COMMAND);
@@ -232,8 +229,7 @@ class PairCommandsAndFilesTest {
         var pattern = "guest data 012345678".repeat(60_000).getBytes(StandardCharsets.US_ASCII);
         var content = Arrays.copyOf(pattern, 1024 * 1024);
         Files.write(diskFile, content);
-        diskCopies.prepareForStart(
-                spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN);
+        diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN);
         assertThat(diskFile).hasBinaryContent(content);
         diskCopies.removeStaleOverlays();
         assertThat(diskFile).exists();
@@ -243,8 +239,7 @@ class PairCommandsAndFilesTest {
     void startFailsWhenUnmergedOverlayIsMissing() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        diskCopies.markOverlaysUnmerged(
-                SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
+        diskCopies.markOverlaysUnmerged(SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
                                 spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN))
@@ -258,21 +253,16 @@ class PairCommandsAndFilesTest {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
         var activeOverlay =
-                diskCopies
-                        .paths()
-                        .activeOverlay(
-                                SECONDARY.vm(), ROOT_DISK, SECONDARY.epoch());
+                diskCopies.paths().activeOverlay(SECONDARY.vm(), ROOT_DISK, SECONDARY.epoch());
         Files.createFile(activeOverlay);
-        diskCopies.markOverlaysUnmerged(
-                SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
+        diskCopies.markOverlaysUnmerged(SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
         diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY.epoch());
         diskCopies.removeStaleOverlays();
         assertThat(activeOverlay).exists();
         diskCopies.markMerged(SECONDARY.vm(), SECONDARY.epoch(), ROOT_DISK);
         diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY.epoch());
         assertThat(activeOverlay).doesNotExist();
-        diskCopies.prepareForStart(
-                spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN);
+        diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN);
     }
 
     @Test
@@ -287,7 +277,8 @@ class PairCommandsAndFilesTest {
         diskCopies.markMerged(vm, epoch, dataDisk);
         // Belay repeats the takeover after a restart, and so marks the overlays again.
         var afterRestart = new DiskCopyFiles(settings(dir, dir));
-        assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of("root"))).containsExactly("root");
+        assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of("root")))
+                .containsExactly("root");
         assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of())).containsExactly("root");
         // Only the root disk's overlays are required, because the data disk's overlays have already
         // been merged.
@@ -301,12 +292,9 @@ class PairCommandsAndFilesTest {
     void overlaysStayMarkedAsUnmergedAfterSyncCompletes() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        diskCopies.markOverlaysUnmerged(
-                SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
+        diskCopies.markOverlaysUnmerged(SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
         diskCopies.markSynced(SECONDARY.vm(), SECONDARY.epoch());
-        assertThat(
-                        diskCopies.markOverlaysUnmerged(
-                                SECONDARY.vm(), SECONDARY.epoch(), List.of()))
+        assertThat(diskCopies.markOverlaysUnmerged(SECONDARY.vm(), SECONDARY.epoch(), List.of()))
                 .containsExactly("root");
     }
 

@@ -21,7 +21,8 @@ class ConsoleLogsTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private ReplicaFiles createReplicaWithLog(VmName vm, int epoch, String text) throws IOException {
+    private ReplicaFiles createReplicaWithLog(VmName vm, int epoch, String text)
+            throws IOException {
         var files = ReplicaFiles.of(dir, vm, new Epoch(epoch));
         Files.createDirectories(files.dir());
         Files.writeString(files.serialLog(), text);

@@ -263,8 +263,11 @@ class KernelUplinkFailoverTest {
      */
     private List<Integer> datagramsFromGuest() throws Exception {
         var receivedIds = new ArrayList<Integer>();
-        try (var receiver = network.threadFactory("lan").callInNamespace(() -> new DatagramSocket(9));
-                var sender = network.threadFactory("guest").callInNamespace(() -> new DatagramSocket())) {
+        try (var receiver =
+                        network.threadFactory("lan").callInNamespace(() -> new DatagramSocket(9));
+                var sender =
+                        network.threadFactory("guest")
+                                .callInNamespace(() -> new DatagramSocket())) {
             receiver.setSoTimeout(500);
             sender.setBroadcast(true);
             for (int i = 0; i < 20; i++) {

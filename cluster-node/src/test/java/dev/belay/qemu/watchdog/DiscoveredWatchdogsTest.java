@@ -84,8 +84,10 @@ class DiscoveredWatchdogsTest {
         }
     }
 
-    private static String readFirstCommand(ServerSocketChannel fakeWatchdogSocket) throws IOException {
-        try (var commands = new BufferedReader(Channels.newReader(fakeWatchdogSocket.accept(), US_ASCII))) {
+    private static String readFirstCommand(ServerSocketChannel fakeWatchdogSocket)
+            throws IOException {
+        try (var commands =
+                new BufferedReader(Channels.newReader(fakeWatchdogSocket.accept(), US_ASCII))) {
             return commands.readLine();
         }
     }

@@ -16,8 +16,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
@@ -316,16 +316,30 @@ public final class DecisionTypes implements KryoTypes {
      * @param firstManifestVersion the manifest version for {@code FORMAT_1}
      */
     private static <T> void registerWithLegacyFormats1And2(
-            Registry registry, int id, String manifestName, int firstManifestVersion, Class<T> type) {
+            Registry registry,
+            int id,
+            String manifestName,
+            int firstManifestVersion,
+            Class<T> type) {
         registry.upcast(
-                manifestName + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_1);
+                manifestName + "/" + firstManifestVersion,
+                type,
+                Function.identity(),
+                LegacyVm.FORMAT_1);
         registerWithLegacyFormat2(registry, id, manifestName, firstManifestVersion + 1, type);
     }
 
     private static <T> void registerWithLegacyFormat2(
-            Registry registry, int id, String manifestName, int firstManifestVersion, Class<T> type) {
+            Registry registry,
+            int id,
+            String manifestName,
+            int firstManifestVersion,
+            Class<T> type) {
         registry.upcast(
-                manifestName + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_2);
+                manifestName + "/" + firstManifestVersion,
+                type,
+                Function.identity(),
+                LegacyVm.FORMAT_2);
         registry.persisted(id, manifestName + "/" + (firstManifestVersion + 1), type);
         registry.writtenAs(manifestName + "/" + firstManifestVersion, type);
     }

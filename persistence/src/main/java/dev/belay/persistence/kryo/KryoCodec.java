@@ -67,6 +67,7 @@ public final class KryoCodec {
 
     /**
      * Creates a codec for tests of stored types. This codec does not support actor references.
+     *
      * @throws IllegalArgumentException if IDs, manifests or classes collide
      */
     public static KryoCodec of(Collection<? extends KryoTypes> types) {

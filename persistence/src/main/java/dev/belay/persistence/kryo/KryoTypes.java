@@ -81,9 +81,9 @@ public interface KryoTypes {
          * @param defaults provides the values of components that are missing from older data; these
          *     values must never change
          * @param initialComponentCount the number of components in the first cluster version
-         * @param laterComponentCounts the number of components in the second cluster version, the third, and
-         *     so on. The last number applies to all later versions, and must match the current
-         *     record.
+         * @param laterComponentCounts the number of components in the second cluster version, the
+         *     third, and so on. The last number applies to all later versions, and must match the
+         *     current record.
          */
         <R extends Record> void extensible(
                 int id, R defaults, int initialComponentCount, int... laterComponentCounts);
@@ -92,6 +92,7 @@ public interface KryoTypes {
          * Declares the types and enum constants that a cluster version introduces. Such records and
          * constants cannot be stored or sent until the cluster has reached that version. Declaring
          * an enum class does not restrict its constants.
+         *
          * @param additions registered classes, or constants of registered enums
          */
         void since(int version, Object... additions);
@@ -99,14 +100,16 @@ public interface KryoTypes {
         /**
          * Writes a persisted type in an earlier release's format, so that nodes of that release can
          * read it. A value that uses a newer feature is still written in the current format.
+         *
          * @param manifest an old manifest that is registered for {@code type} through {@link
-         * #upcast}; its legacy formats must support writing
+         *     #upcast}; its legacy formats must support writing
          */
         void writtenAs(String manifest, Class<?> type);
 
         /**
          * Converts some messages to another record type before they are sent, to preserve a
          * released manifest and wire format.
+         *
          * @param wireType must be registered through {@link #nested}
          * @param toWire returns empty for messages to which this conversion does not apply
          */

@@ -14,6 +14,7 @@ import java.util.function.Function;
 /**
  * An earlier serialization format of a type that is embedded in messages or events. It is used with
  * {@link KryoTypes.Registry#upcast}.
+ *
  * @param reader reads the legacy bytes as the current type
  * @param writer writes the current type as legacy bytes
  */
@@ -49,6 +50,7 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
      * Returns the format that a record had before it was registered with {@link
      * KryoTypes.Registry#extensible}. That format has no component count, and sorts the components
      * by their serialized names.
+     *
      * @param defaults provides the values of components that the legacy format lacks
      * @param componentNames the serialized names of the components in the legacy format
      */

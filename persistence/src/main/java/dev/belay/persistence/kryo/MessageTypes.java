@@ -62,13 +62,17 @@ public final class MessageTypes implements KryoTypes {
         registry.message(546, "node.Refused", ServerNode.AdmissionRefused.class);
         registerServerQueries(registry);
         registry.message(545, "node.PairBeat", LegacyPairMessages.LegacyHeartbeat.class);
-        registry.message(547, "node.PairAsks", LegacyPairMessages.LegacyDeadlineExtensionRequest.class);
-        registry.message(548, "node.PairVouches", LegacyPairMessages.LegacyDeadlineExtensionGranted.class);
+        registry.message(
+                547, "node.PairAsks", LegacyPairMessages.LegacyDeadlineExtensionRequest.class);
+        registry.message(
+                548, "node.PairVouches", LegacyPairMessages.LegacyDeadlineExtensionGranted.class);
         registry.message(549, "node.PairRests", LegacyPairMessages.LegacyPeerRestarting.class);
         registry.message(590, "pairs.Heard", PairHeartbeats.Heartbeat.class, since(2));
         registry.message(591, "pairs.Rests", PairHeartbeats.PeerRestarting.class, since(2));
-        registry.message(592, "pairs.Asks", PairHeartbeats.DeadlineExtensionRequest.class, since(2));
-        registry.message(593, "pairs.Vouches", PairHeartbeats.DeadlineExtensionGranted.class, since(2));
+        registry.message(
+                592, "pairs.Asks", PairHeartbeats.DeadlineExtensionRequest.class, since(2));
+        registry.message(
+                593, "pairs.Vouches", PairHeartbeats.DeadlineExtensionGranted.class, since(2));
         registry.message(570, "drill.GetReady", DrillActor.Prepare.class, since(2));
         registry.message(571, "drill.AskFree", DrillActor.CheckIdle.class, since(2));
         registry.message(572, "drill.CutOff", DrillActor.Isolate.class, since(2));
@@ -81,7 +85,8 @@ public final class MessageTypes implements KryoTypes {
     }
 
     private static void registerServerQueries(Registry registry) {
-        registerWithLegacyVmFormat(registry, 543, "node.Check", ServerQueryHandler.CheckEligibility.class);
+        registerWithLegacyVmFormat(
+                registry, 543, "node.Check", ServerQueryHandler.CheckEligibility.class);
         registry.message(544, "node.Checked", EligibilityReport.class);
         registry.message(550, "node.Measure", ServerQueryHandler.GetLockstepStatistics.class);
         registry.message(551, "node.Measured", ServerQueryHandler.LockstepStatisticsResponse.class);

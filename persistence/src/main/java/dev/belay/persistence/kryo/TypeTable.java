@@ -111,7 +111,8 @@ final class TypeTable implements KryoTypes.Registry {
             int id, R defaults, int initialComponentCount, int... laterComponentCounts) {
         nested(id, defaults.getClass());
         versionRequirements.addExtensibleSerializer(
-                new ExtensibleRecordSerializer<>(defaults, initialComponentCount, laterComponentCounts));
+                new ExtensibleRecordSerializer<>(
+                        defaults, initialComponentCount, laterComponentCounts));
     }
 
     @Override

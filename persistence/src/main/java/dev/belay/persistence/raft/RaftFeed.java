@@ -30,9 +30,13 @@ final class RaftFeed implements JournalFeed {
     }
 
     private Entry deserialize(HistoryEntry entry) {
-        var persistentRepr = serialization.deserialize(entry.event().bytes(), PersistentRepr.class).get();
+        var persistentRepr =
+                serialization.deserialize(entry.event().bytes(), PersistentRepr.class).get();
         return new Entry(
-                entry.offset(), entry.persistenceId(), entry.event().sequenceNr(), persistentRepr.payload());
+                entry.offset(),
+                entry.persistenceId(),
+                entry.event().sequenceNr(),
+                persistentRepr.payload());
     }
 
     @Override

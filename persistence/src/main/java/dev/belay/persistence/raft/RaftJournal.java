@@ -137,8 +137,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /**
      * Starts the client and, on a voting node, the local voter. This method does not wait for a
      * quorum.
+     *
      * @param onFatal called at most once, when the voter cannot continue; the node process must
-     * then exit, and recovers on its next start
+     *     then exit, and recovers on its next start
      * @throws IOException if the port is in use or the directory is unusable
      */
     public static RaftJournal start(JournalSettings settings, Consumer<String> onFatal)
@@ -382,7 +383,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                     var retry = new CompletableFuture<Boolean>();
                     client.schedule(
                             PROBE_RETRY_DELAY,
-                            () -> probeForData(voterId, attemptsLeft - 1).thenAccept(retry::complete));
+                            () ->
+                                    probeForData(voterId, attemptsLeft - 1)
+                                            .thenAccept(retry::complete));
                     return retry;
                 });
     }
@@ -443,7 +446,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Returns whether this node runs a voter that has not been added to the Raft configuration yet.
      */
     public boolean isAwaitingPromotion() {
-        return settings.hasDynamicVoters() && localVoter.isPresent() && activeLocalVoter().isEmpty();
+        return settings.hasDynamicVoters()
+                && localVoter.isPresent()
+                && activeLocalVoter().isEmpty();
     }
 
     /**
@@ -452,7 +457,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      */
     public CompletionStage<Boolean> wasRemovedAsVoter() {
         if (!settings.hasDynamicVoters()
-                || localVoter.filter(voter -> voter.hasLocalGroup() && !voter.isResyncing()).isEmpty()) {
+                || localVoter
+                        .filter(voter -> voter.hasLocalGroup() && !voter.isResyncing())
+                        .isEmpty()) {
             return CompletableFuture.completedFuture(false);
         }
         return client.readConfiguration(QueryCodec.encode(new Query.Status()))
@@ -509,7 +516,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 "Voters are changing from {} to {}",
                 configuration.allVoterIds(),
                 nextVoters.keySet());
-        var change = localVoter.orElseThrow().stateMachine().changeVoters(configuration, nextVoters);
+        var change =
+                localVoter.orElseThrow().stateMachine().changeVoters(configuration, nextVoters);
         var addedVoters = new TreeSet<>(nextVoters.keySet());
         addedVoters.removeAll(configuration.current().keySet());
         monitorVoterChange(change, addedVoters);
@@ -561,7 +569,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      */
     VoterTable.Registration registration(String name) {
         var reply =
-                localVoter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
+                localVoter
+                        .orElseThrow()
+                        .stateMachine()
+                        .queryLocally(new Query.VoterRegistration(name));
         return expectReply(JournalReply.VoterRegistration.class, reply).registration();
     }
 

@@ -246,6 +246,7 @@ class KryoCodecTest {
     /**
      * Returns a codec that registers the class of {@code defaults} as extensible, so that later
      * cluster versions may append record components. Version 1 has two components.
+     *
      * @param laterComponentCounts the number of components in each later version
      */
     private static KryoCodec townCodec(Record defaults, int... laterComponentCounts) {
@@ -445,7 +446,8 @@ class KryoCodecTest {
                 assertThat(expected.getMessage()).contains("test.Everything/1");
             }
         }
-        assertThat(codec.fromBytes(validBytes, "test.Everything/1")).isEqualTo(recordWithAllTypes());
+        assertThat(codec.fromBytes(validBytes, "test.Everything/1"))
+                .isEqualTo(recordWithAllTypes());
     }
 
     @Test

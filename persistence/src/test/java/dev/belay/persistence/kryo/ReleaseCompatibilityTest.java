@@ -179,7 +179,8 @@ class ReleaseCompatibilityTest {
             }
             var layout = RecordLayout.of(value.getClass());
             var values = layout.values(extensible.defaults());
-            System.arraycopy(layout.values(value), 0, values, 0, extensible.originalComponentCount());
+            System.arraycopy(
+                    layout.values(value), 0, values, 0, extensible.originalComponentCount());
             return layout.create(values);
         }
 
@@ -203,7 +204,8 @@ class ReleaseCompatibilityTest {
 
     @BeforeAll
     static void start() throws Exception {
-        previousReleaseNode = Node.of(ReleaseClassLoader.forPreviousRelease(), PREVIOUS_RELEASE_NAMES);
+        previousReleaseNode =
+                Node.of(ReleaseClassLoader.forPreviousRelease(), PREVIOUS_RELEASE_NAMES);
         currentNode = Node.of(ReleaseCompatibilityTest.class.getClassLoader(), CURRENT_NAMES);
     }
 

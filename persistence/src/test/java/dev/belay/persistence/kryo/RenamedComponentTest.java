@@ -31,14 +31,17 @@ class RenamedComponentTest {
         return KryoCodec.of(List.of(registry -> registry.message(1000, "test.Message", type)));
     }
 
-    private static Object encodeAndDecodeAs(Object message, Class<?> receivedAs) throws IOException {
+    private static Object encodeAndDecodeAs(Object message, Class<?> receivedAs)
+            throws IOException {
         var bytes = codec(message.getClass()).toBytes(message);
         return codec(receivedAs).fromBytes(bytes, "test.Message");
     }
 
     @Test
     void renameWithoutWireNameSwapsValues() throws IOException {
-        assertThat(encodeAndDecodeAs(new BeforeRename("alpha", "bravo"), RenamedWithoutWireName.class))
+        assertThat(
+                        encodeAndDecodeAs(
+                                new BeforeRename("alpha", "bravo"), RenamedWithoutWireName.class))
                 .isEqualTo(new RenamedWithoutWireName("bravo", "alpha"));
     }
 

@@ -13,8 +13,8 @@ import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
@@ -265,7 +265,8 @@ class StoredTypesTest {
         var checkedManifests = new ArrayList<String>();
         for (var sample : samples().entrySet()) {
             var manifest = sample.getKey();
-            if (codec.isLegacyManifest(manifest) && codec.manifest(sample.getValue()).equals(manifest)) {
+            if (codec.isLegacyManifest(manifest)
+                    && codec.manifest(sample.getValue()).equals(manifest)) {
                 var file = GOLDEN_DIRECTORY.resolve(manifest.replace('/', '-') + ".bin");
                 assertThat(codec.toBytes(sample.getValue()))
                         .as(manifest)
@@ -745,7 +746,8 @@ class StoredTypesTest {
                         new VmEvent.NoPeerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
                 Map.entry(
                         "vm.PairGranted/1",
-                        new VmEvent.PairGranted(TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),
+                        new VmEvent.PairGranted(
+                                TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),
                 Map.entry(
                         "vm.RaiseProgressed/1",
                         new VmEvent.SyncProgressed(
@@ -852,7 +854,11 @@ class StoredTypesTest {
                 Map.entry(
                         "vm.state.Raising/" + pairStateVersion,
                         new VmState.Syncing(
-                                vm, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, SyncStage.MEMORY, 40)),
+                                vm,
+                                PRIMARY_REPLICA_ID,
+                                SECONDARY_REPLICA_ID,
+                                SyncStage.MEMORY,
+                                40)),
                 Map.entry(
                         "vm.state.Lockstep/" + pairStateVersion,
                         new VmState.Lockstep(vm, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),

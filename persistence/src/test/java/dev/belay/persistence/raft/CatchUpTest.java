@@ -33,7 +33,8 @@ class CatchUpTest {
                 directory, 3, settings -> settings.withSnapshotThreshold(SNAPSHOT_THRESHOLD));
     }
 
-    private static void appendEvents(RaftJournal journal, long firstSequenceNr, long lastSequenceNr) {
+    private static void appendEvents(
+            RaftJournal journal, long firstSequenceNr, long lastSequenceNr) {
         LongStream.rangeClosed(firstSequenceNr, lastSequenceNr)
                 .forEach(i ->
                         assertThat(awaitResult(journal.append(appendCommand("vm|a", i, "e" + i))))
@@ -84,7 +85,10 @@ class CatchUpTest {
             // purge.
             var largePayload = new byte[250_000];
             for (long i = 6; i <= 50; i++) {
-                assertThat(awaitResult(voters.journal("a").append(appendCommand("vm|a", i, largePayload))))
+                assertThat(
+                                awaitResult(
+                                        voters.journal("a")
+                                                .append(appendCommand("vm|a", i, largePayload))))
                         .isEqualTo(new JournalReply.Done());
             }
             await().atMost(TestVoters.TIMEOUT)
@@ -121,7 +125,8 @@ class CatchUpTest {
             voters.awaitLeader();
             appendEvents(voters.journal("a"), 1, 70);
             await().atMost(TestVoters.TIMEOUT)
-                    .until(() -> voters.names().stream().allMatch(voter -> snapshotCount(voter) > 0));
+                    .until(() ->
+                            voters.names().stream().allMatch(voter -> snapshotCount(voter) > 0));
             voters.stopAll();
             Files.delete(storeFile("a"));
             Files.write(storeFile("b"), new byte[100], StandardOpenOption.TRUNCATE_EXISTING);

@@ -181,7 +181,8 @@ class EntityPersistenceTest {
      * Returns the entity's events from node B's copy of the journal, once that copy has caught up.
      */
     private List<String> storedTexts() {
-        long highestSequenceNr = TestVoters.awaitResult(voters.journal("b").highestSequenceNr(persistenceId));
+        long highestSequenceNr =
+                TestVoters.awaitResult(voters.journal("b").highestSequenceNr(persistenceId));
         var feed = JournalExtension.get(Adapter.toTyped(nodeB.system)).feed();
         await().atMost(TIMEOUT)
                 .until(() -> {

@@ -92,8 +92,10 @@ class FullDiskTest {
             for (var name : List.of("b", "c")) {
                 awaitDiskFullExit(name, () -> tryToWrite(voters.journal("a"), acknowledged));
             }
-            assertThatThrownBy(
-                            () -> awaitResult(voters.journal("a").append(appendCommand("vm|b", 1, LARGE_PAYLOAD))))
+            assertThatThrownBy(() ->
+                            awaitResult(
+                                    voters.journal("a")
+                                            .append(appendCommand("vm|b", 1, LARGE_PAYLOAD))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class)
                     .hasMessageContaining("No quorum");
             for (var name : List.of("b", "c")) {
@@ -151,7 +153,9 @@ class FullDiskTest {
     }
 
     private static List<Long> sequenceNrs(RaftJournal journal) {
-        return awaitResult(journal.events(new Query.Events("vm|a", 1, Long.MAX_VALUE, 100_000, 1 << 28)))
+        return awaitResult(
+                        journal.events(
+                                new Query.Events("vm|a", 1, Long.MAX_VALUE, 100_000, 1 << 28)))
                 .stream()
                 .map(StoredEvent::sequenceNr)
                 .toList();

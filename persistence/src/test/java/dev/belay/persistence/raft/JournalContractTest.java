@@ -68,10 +68,12 @@ class JournalContractTest {
         sender = new TestKit(node.system);
         receiver = new TestKit(node.system);
         var writes = new ArrayList<PersistentEnvelope>();
-        LongStream.rangeClosed(1, 3).forEach(i -> writes.add(AtomicWrite.apply(persistentRepr("a-" + i, i))));
+        LongStream.rangeClosed(1, 3)
+                .forEach(i -> writes.add(AtomicWrite.apply(persistentRepr("a-" + i, i))));
         writes.add(
                 AtomicWrite.apply(
-                        CollectionConverters.asScala(List.of(persistentRepr("a-4", 4), persistentRepr("a-5", 5)))
+                        CollectionConverters.asScala(
+                                        List.of(persistentRepr("a-4", 4), persistentRepr("a-5", 5)))
                                 .toList()));
         write(writes);
         for (long i = 1; i <= 5; i++) {
@@ -80,7 +82,8 @@ class JournalContractTest {
     }
 
     private PersistentRepr persistentRepr(Object payload, long sequenceNr) {
-        return PersistentRepr.apply(payload, sequenceNr, persistenceId, "", false, sender.getRef(), writerUuid);
+        return PersistentRepr.apply(
+                payload, sequenceNr, persistenceId, "", false, sender.getRef(), writerUuid);
     }
 
     private void write(List<PersistentEnvelope> writes) {
@@ -100,7 +103,9 @@ class JournalContractTest {
     }
 
     private void replay(long from, long to, long max) {
-        journal.tell(new ReplayMessages(from, to, max, persistenceId, receiver.getRef()), ActorRef.noSender());
+        journal.tell(
+                new ReplayMessages(from, to, max, persistenceId, receiver.getRef()),
+                ActorRef.noSender());
     }
 
     private void expectReplayed(long... sequenceNrs) {
@@ -203,7 +208,8 @@ class JournalContractTest {
     void deletionKeepsHighestSequenceNr() {
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
-        journal.tell(new DeleteMessagesTo(persistenceId, 3, receiver.getRef()), ActorRef.noSender());
+        journal.tell(
+                new DeleteMessagesTo(persistenceId, 3, receiver.getRef()), ActorRef.noSender());
         receiver.expectMsg(TIMEOUT, new DeleteMessagesSuccess(3));
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(4, 5);
@@ -213,7 +219,9 @@ class JournalContractTest {
     void deletingAllEventsKeepsHighestSequenceNr() {
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
-        journal.tell(new DeleteMessagesTo(persistenceId, UNBOUNDED, receiver.getRef()), ActorRef.noSender());
+        journal.tell(
+                new DeleteMessagesTo(persistenceId, UNBOUNDED, receiver.getRef()),
+                ActorRef.noSender());
         receiver.expectMsg(TIMEOUT, new DeleteMessagesSuccess(UNBOUNDED));
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed();

@@ -83,7 +83,8 @@ class LeadershipTransferTest {
 
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> !voters.journal(leader).leaderCandidates().contains(stoppedVoter));
-            assertThatThrownBy(() -> awaitResult(voters.journal(leader).transferLeadership(stoppedVoter)));
+            assertThatThrownBy(
+                    () -> awaitResult(voters.journal(leader).transferLeadership(stoppedVoter)));
             assertThat(awaitResult(voters.journal(leader).append(appendCommand("vm|a", 1, "one"))))
                     .isEqualTo(new JournalReply.Done());
         }
@@ -110,7 +111,8 @@ class LeadershipTransferTest {
             var stuckTransfer =
                     voters.journal(leader).transferLeadership(stoppedVoter, Duration.ofMinutes(5));
 
-            assertThatThrownBy(() -> awaitResult(voters.journal(leader).transferLeadership(runningVoter)));
+            assertThatThrownBy(
+                    () -> awaitResult(voters.journal(leader).transferLeadership(runningVoter)));
             assertThat(awaitResult(voters.journal(leader).append(appendCommand("vm|a", 2, "two"))))
                     .isEqualTo(new JournalReply.Done());
             assertThatThrownBy(() -> awaitResult(stuckTransfer));

@@ -125,12 +125,14 @@ class LeaseAndFormationTest {
                                                 Duration.ofMillis(500), Duration.ofSeconds(5))
                                         : settings)) {
             voters.awaitLeader();
-            appendWithGuard(voters.journal("b"), 1, new JournalGuard.Admits(ALPHA, new Incarnation(1)));
+            appendWithGuard(
+                    voters.journal("b"), 1, new JournalGuard.Admits(ALPHA, new Incarnation(1)));
             voters.stopVoter("b");
             voters.stopVoter("c");
             var survivor = voters.journal("a");
             long startNanos = System.nanoTime();
-            assertThatThrownBy(() -> awaitResult(survivor.append(TestVoters.appendCommand("vm|a", 1, "x"))))
+            assertThatThrownBy(() ->
+                            awaitResult(survivor.append(TestVoters.appendCommand("vm|a", 1, "x"))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
             assertThatThrownBy(() -> awaitResult(survivor.renew(ALPHA, new Incarnation(1))))
                     .isInstanceOf(JournalException.Unavailable.class);
@@ -166,11 +168,17 @@ class LeaseAndFormationTest {
             }
             var newRunId = UUID.randomUUID();
             awaitResult(voters.journal("b").recordBoot(nodeName(voters, 1), newRunId));
-            assertThat(awaitResult(voters.journal("b").requestFounding(nodeName(voters, 1), newRunId, false)))
+            assertThat(
+                            awaitResult(
+                                    voters.journal("b")
+                                            .requestFounding(nodeName(voters, 1), newRunId, false)))
                     .isInstanceOf(ClusterFormation.FoundingResult.Refused.class);
 
             awaitResult(voters.journal("a").recordBoot(nodeName(voters, 0), UUID.randomUUID()));
-            assertThat(awaitResult(voters.journal("b").requestFounding(nodeName(voters, 1), newRunId, false)))
+            assertThat(
+                            awaitResult(
+                                    voters.journal("b")
+                                            .requestFounding(nodeName(voters, 1), newRunId, false)))
                     .isEqualTo(new ClusterFormation.FoundingResult.Granted(2));
             org.awaitility.Awaitility.await()
                     .atMost(TestVoters.TIMEOUT)

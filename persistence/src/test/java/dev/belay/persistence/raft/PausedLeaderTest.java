@@ -199,7 +199,8 @@ class PausedLeaderTest {
                         true,
                         List.of(new StoredEvent(sequenceNr, new byte[1])),
                         List.of(guard));
-        assertThat(awaitResult(voters.journal("a").append(append))).isEqualTo(new JournalReply.Done());
+        assertThat(awaitResult(voters.journal("a").append(append)))
+                .isEqualTo(new JournalReply.Done());
     }
 
     private static void signal(Process process, String signal) throws Exception {

@@ -42,7 +42,8 @@ class ReleasedVotersTest {
     private static final String RAFT_PACKAGE = "dev.belay.persistence.raft.";
     private static final int SAMPLE_COUNT = 2000;
     private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
-    private static final ReleaseClassLoader PREVIOUS_RELEASE = ReleaseClassLoader.forPreviousRelease();
+    private static final ReleaseClassLoader PREVIOUS_RELEASE =
+            ReleaseClassLoader.forPreviousRelease();
 
     /**
      * Excludes messages that raise or report a newer cluster version. They are sent only once all
@@ -61,7 +62,8 @@ class ReleasedVotersTest {
         PREVIOUS_RELEASE.close();
     }
 
-    private static Method previousReleaseMethod(String className, String name, Class<?>... parameterTypes)
+    private static Method previousReleaseMethod(
+            String className, String name, Class<?>... parameterTypes)
             throws ReflectiveOperationException {
         var method =
                 PREVIOUS_RELEASE
@@ -76,7 +78,8 @@ class ReleasedVotersTest {
         var decode = previousReleaseMethod(codec, "decode", byte[].class);
         var decoded = decode.invoke(null, bytes);
         return (byte[])
-                previousReleaseMethod(codec, "encode", decode.getReturnType()).invoke(null, decoded);
+                previousReleaseMethod(codec, "encode", decode.getReturnType())
+                        .invoke(null, decoded);
     }
 
     @Test
@@ -184,7 +187,8 @@ class ReleasedVotersTest {
             for (int i = 0; i < commands.size(); i++) {
                 apply.invoke(logic, i + 1L, commands.get(i));
             }
-            try (var view = (AutoCloseable) previousReleaseMethod("JournalStore", "view").invoke(store)) {
+            try (var view =
+                    (AutoCloseable) previousReleaseMethod("JournalStore", "view").invoke(store)) {
                 previousReleaseMethod("SnapshotFile", "write", view.getClass(), Path.class)
                         .invoke(null, view, file);
             }

@@ -61,7 +61,9 @@ class ReplicationTest {
     void acknowledgedWritesSurviveRestartOfAllVoters() {
         try (var voters = TestVoters.start(directory, 3)) {
             IntStream.rangeClosed(1, 20)
-                    .forEach(i -> awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "e" + i))));
+                    .forEach(i ->
+                            awaitResult(
+                                    voters.journal("a").append(appendCommand("vm|a", i, "e" + i))));
             voters.stopAll();
             voters.names().forEach(voters::startVoter);
 

@@ -45,7 +45,8 @@ class RolledBackVoterTest {
             voters.stopVoter("b");
             DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
             long counterInCopy =
-                    new FreshnessCounters(directory.resolve("copy").resolve("voters-ages")).get("b");
+                    new FreshnessCounters(directory.resolve("copy").resolve("voters-ages"))
+                            .get("b");
             voters.startVoter("b");
             awaitRecordedCounter(voters, "c", "b", counterInCopy + 1);
             voters.stopVoter("c");
@@ -96,7 +97,8 @@ class RolledBackVoterTest {
             voters.stopVoter("b");
             DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
             long counterInCopy =
-                    new FreshnessCounters(directory.resolve("copy").resolve("voters-ages")).get("b");
+                    new FreshnessCounters(directory.resolve("copy").resolve("voters-ages"))
+                            .get("b");
             voters.startVoter("b");
             awaitRecordedCounter(voters, "c", "b", counterInCopy + 1);
             voters.stopAll();
@@ -124,10 +126,13 @@ class RolledBackVoterTest {
      * Waits until the observer has recorded at least the given freshness counter for the voter. A
      * voter increments and reports its counter right after starting.
      */
-    private static void awaitRecordedCounter(TestVoters voters, String observer, String voter, long counter) {
+    private static void awaitRecordedCounter(
+            TestVoters voters, String observer, String voter, long counter) {
         var countersFile = voters.directory(observer).resolve("voters-ages");
         await().atMost(TestVoters.TIMEOUT)
-                .until(() -> Files.exists(countersFile) && new FreshnessCounters(countersFile).get(voter) >= counter);
+                .until(() ->
+                        Files.exists(countersFile)
+                                && new FreshnessCounters(countersFile).get(voter) >= counter);
     }
 
     private static void write(RaftJournal journal, long sequenceNr) {

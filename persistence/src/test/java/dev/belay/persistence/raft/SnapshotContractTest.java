@@ -78,12 +78,14 @@ class SnapshotContractTest {
         store.tell(message, sender.getRef());
     }
 
-    private void assertLoadsNothing(String persistenceId, SnapshotSelectionCriteria criteria, long toSequenceNr) {
+    private void assertLoadsNothing(
+            String persistenceId, SnapshotSelectionCriteria criteria, long toSequenceNr) {
         send(new LoadSnapshot(persistenceId, criteria, toSequenceNr));
         sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.empty(), toSequenceNr));
     }
 
-    private void assertLoadsNthSnapshot(SnapshotSelectionCriteria criteria, long toSequenceNr, int n) {
+    private void assertLoadsNthSnapshot(
+            SnapshotSelectionCriteria criteria, long toSequenceNr, int n) {
         send(new LoadSnapshot(entityId, criteria, toSequenceNr));
         var expected = SelectedSnapshot.create(savedSnapshots.get(n - 1), "s-" + n);
         sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.apply(expected), toSequenceNr));

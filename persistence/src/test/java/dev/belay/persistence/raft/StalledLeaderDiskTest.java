@@ -133,7 +133,8 @@ class StalledLeaderDiskTest {
                 List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
         await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(JournalException.OutcomeUnknown.class)
-                .until(() -> successReplies.contains(awaitResult(voters.journal(name).append(command))));
+                .until(() ->
+                        successReplies.contains(awaitResult(voters.journal(name).append(command))));
         return eventCount + 1;
     }
 

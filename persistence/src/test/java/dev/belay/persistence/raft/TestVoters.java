@@ -42,7 +42,9 @@ public final class TestVoters implements AutoCloseable {
     final List<String> rolledBackNodes = new CopyOnWriteArrayList<>();
 
     private TestVoters(
-            Path directory, Map<String, String> addresses, UnaryOperator<JournalSettings> settingsCustomizer) {
+            Path directory,
+            Map<String, String> addresses,
+            UnaryOperator<JournalSettings> settingsCustomizer) {
         this.directory = directory;
         this.settingsCustomizer = settingsCustomizer;
         this.addresses = addresses;
@@ -61,7 +63,8 @@ public final class TestVoters implements AutoCloseable {
         return start(directory, count, UnaryOperator.identity());
     }
 
-    static TestVoters start(Path directory, int count, UnaryOperator<JournalSettings> settingsCustomizer) {
+    static TestVoters start(
+            Path directory, int count, UnaryOperator<JournalSettings> settingsCustomizer) {
         var testVoters = new TestVoters(directory, loopbackAddresses(count), settingsCustomizer);
         testVoters.addresses.keySet().forEach(testVoters::startVoter);
         return testVoters;
@@ -73,7 +76,9 @@ public final class TestVoters implements AutoCloseable {
     }
 
     static TestVoters createUnstartedAt(
-            Path directory, Map<String, String> addresses, UnaryOperator<JournalSettings> settingsCustomizer) {
+            Path directory,
+            Map<String, String> addresses,
+            UnaryOperator<JournalSettings> settingsCustomizer) {
         return new TestVoters(directory, addresses, settingsCustomizer);
     }
 
@@ -208,16 +213,25 @@ public final class TestVoters implements AutoCloseable {
     }
 
     static Command.Append appendCommand(String persistenceId, long sequenceNr, String text) {
-        return appendCommand(persistenceId, sequenceNr, text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
+        return appendCommand(
+                persistenceId, sequenceNr, text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     }
 
-    public static Command.Append appendCommand(String persistenceId, long sequenceNr, byte[] bytes) {
+    public static Command.Append appendCommand(
+            String persistenceId, long sequenceNr, byte[] bytes) {
         return new Command.Append(
-                persistenceId, "writer", true, List.of(new StoredEvent(sequenceNr, bytes)), List.of());
+                persistenceId,
+                "writer",
+                true,
+                List.of(new StoredEvent(sequenceNr, bytes)),
+                List.of());
     }
 
     static List<String> readEventTexts(RaftJournal journal, String persistenceId) {
-        return awaitResult(journal.events(new Query.Events(persistenceId, 1, Long.MAX_VALUE, 100_000, 1 << 24)))
+        return awaitResult(
+                        journal.events(
+                                new Query.Events(
+                                        persistenceId, 1, Long.MAX_VALUE, 100_000, 1 << 24)))
                 .stream()
                 .map(event -> new String(event.bytes(), java.nio.charset.StandardCharsets.UTF_8))
                 .toList();

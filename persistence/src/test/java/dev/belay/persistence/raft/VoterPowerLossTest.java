@@ -76,7 +76,8 @@ class VoterPowerLossTest {
         createBridge();
         powerOn();
         try (var voters =
-                TestVoters.createUnstartedAt(directory, Map.copyOf(addresses), settings -> settings)) {
+                TestVoters.createUnstartedAt(
+                        directory, Map.copyOf(addresses), settings -> settings)) {
             voters.startVoter("a");
             voters.startVoter("b");
             startVoterProcess(voters);
@@ -97,7 +98,10 @@ class VoterPowerLossTest {
     }
 
     private static long appendEvent(TestVoters voters, long eventCount) {
-        assertThat(awaitResult(voters.journal("a").append(appendCommand("vm|a", eventCount + 1, "x"))))
+        assertThat(
+                        awaitResult(
+                                voters.journal("a")
+                                        .append(appendCommand("vm|a", eventCount + 1, "x"))))
                 .isEqualTo(new JournalReply.Done());
         return eventCount + 1;
     }
@@ -115,8 +119,8 @@ class VoterPowerLossTest {
 
     private void awaitCaughtUp(long eventCount, Duration timeout) {
         await().atMost(timeout)
-                .untilAsserted(
-                        () -> assertThat(lastStatusLine).matches("status " + eventCount + " [abc]"));
+                .untilAsserted(() ->
+                        assertThat(lastStatusLine).matches("status " + eventCount + " [abc]"));
     }
 
     private void startVoterProcess(TestVoters voters) throws Exception {

@@ -233,7 +233,8 @@ class WipedVoterTest {
                     .until(() -> voters.journal("a").voterIds().contains("b"));
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(TestVoters.TIMEOUT)
-                    .until(() -> participation(voters.journal("a"), "b") == Participation.PARTICIPATED);
+                    .until(() ->
+                            participation(voters.journal("a"), "b") == Participation.PARTICIPATED);
             voters.stopVoter("c");
             appendEvent(restartedVoter, 2);
             assertThat(readEventTexts(restartedVoter, "vm|a")).containsExactly("e1", "e2");

@@ -16,9 +16,10 @@ import java.util.Optional;
 /**
  * The schedule and latest results of automatic failover drills. A drill temporarily isolates one
  * server. Every server is tested once a month, with at most one drill per day.
+ *
  * @param schedule empty if automatic drills are disabled
  * @param scheduleSetAt when the schedule was set. If that day's start time had already passed, the
- * first drill waits for the next day.
+ *     first drill waits for the next day.
  * @param lastDrills the latest drill of each server, including manual drills
  */
 public record DrillPlan(
@@ -160,7 +161,11 @@ public record DrillPlan(
     /** Returns whether enough of today's window remains to retry a drill that cannot start now. */
     public boolean canPostpone(Instant now) {
         return schedule.filter(dailySchedule ->
-                        now.isBefore(dailySchedule.latestOccurrence(now).toInstant().plus(MAX_POSTPONEMENT)))
+                        now.isBefore(
+                                dailySchedule
+                                        .latestOccurrence(now)
+                                        .toInstant()
+                                        .plus(MAX_POSTPONEMENT)))
                 .isPresent();
     }
 }

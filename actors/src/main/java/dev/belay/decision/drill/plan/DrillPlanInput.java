@@ -13,8 +13,7 @@ import java.util.Optional;
  */
 public sealed interface DrillPlanInput {
     /** Sets the drill schedule, or disables automatic drills if {@code schedule} is empty. */
-    record PlanDrills(@WireName("monthly") Optional<Schedule> schedule)
-            implements DrillPlanInput {}
+    record PlanDrills(@WireName("monthly") Optional<Schedule> schedule) implements DrillPlanInput {}
 
     /**
      * Requests permission to isolate a server whose drill is due.

@@ -66,7 +66,8 @@ final class FailoverCoverage {
     }
 
     /** Explains why the VM could not start elsewhere if its server failed. */
-    static String describeMissingFailoverTarget(Present state, ServerName currentServer, ClusterView view) {
+    static String describeMissingFailoverTarget(
+            Present state, ServerName currentServer, ClusterView view) {
         var shortage = memoryShortage(state, view);
         if (shortage.isPresent()) {
             return "If %s fails, the other servers have enough memory for %s, but are %d MiB short for this VM."
@@ -138,7 +139,8 @@ final class FailoverCoverage {
     static String describeMissingSecondServer(Vm vm, ClusterView view) {
         var refusals = vm.pairingAttempts().refusals();
         boolean wasSyncAttempted =
-                refusals.isEmpty() || !ServerEligibility.refusalsReportedByServers(refusals).isEmpty();
+                refusals.isEmpty()
+                        || !ServerEligibility.refusalsReportedByServers(refusals).isEmpty();
         if (vm.pairingAttempts().failures() > 0 && wasSyncAttempted) {
             return refusals.isEmpty()
                     ? "Replication was interrupted (see belay events) and will be retried after a delay."
@@ -156,7 +158,8 @@ final class FailoverCoverage {
                 : "No other server can host the secondary (%s). Syncing starts once a server is available with %d MiB free, twice the VM's memory."
                         .formatted(
                                 joinRefusals(refusals),
-                                PairEligibility.secondServerMemoryMiB(vm.spec(), PairPurpose.LOCKSTEP));
+                                PairEligibility.secondServerMemoryMiB(
+                                        vm.spec(), PairPurpose.LOCKSTEP));
     }
 
     static String joinRefusals(List<PlacementRefusal> refusals) {

@@ -184,7 +184,11 @@ public record VmEvacuationStatus(
     }
 
     private static VmEvacuationStatus whileSyncingMirror(
-            Vm vm, ReplicaId replicaId, ServerName mirrorServer, Maintenance maintenance, ClusterView view) {
+            Vm vm,
+            ReplicaId replicaId,
+            ServerName mirrorServer,
+            Maintenance maintenance,
+            ClusterView view) {
         if (vm.needsLockstep()) {
             return blocked(
                     replicaId.vm(),
@@ -193,7 +197,8 @@ public record VmEvacuationStatus(
         return maintenance.restartVms()
                 ? inProgress(
                         replicaId.vm(),
-                        "will restart on server %s once its disks are synced".formatted(mirrorServer))
+                        "will restart on server %s once its disks are synced"
+                                .formatted(mirrorServer))
                 : blockedUnlessRestarted(vm, replicaId, view);
     }
 
@@ -212,7 +217,8 @@ public record VmEvacuationStatus(
                         PairPurpose.MIGRATION,
                         view,
                         replicaId,
-                        ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals()));
+                        ServerEligibility.refusalsReportedByServers(
+                                vm.pairingAttempts().refusals()));
         return refusals.isEmpty()
                 ? "live migration failed repeatedly (see belay events)"
                 : "no other server can accept a live migration: "
@@ -247,7 +253,8 @@ public record VmEvacuationStatus(
                                     vm,
                                     "failing over because its new server, %s, is down"
                                             .formatted(s.lostReplica().server())));
-            case BackingOff s when s.vm().consecutiveFailures() <= VmRecovery.MAX_FAILURES_PER_SERVER ->
+            case BackingOff s
+                    when s.vm().consecutiveFailures() <= VmRecovery.MAX_FAILURES_PER_SERVER ->
                     Optional.of(
                             inProgress(
                                     vm,
@@ -378,7 +385,8 @@ public record VmEvacuationStatus(
                 refusals.isEmpty()
                         || isOldReplicaTerminating(state, view)
                         || (state.vm().pairingAttempts().failures() > 0
-                                && !ServerEligibility.refusalsReportedByServers(refusals).isEmpty());
+                                && !ServerEligibility.refusalsReportedByServers(refusals)
+                                        .isEmpty());
         return canRetrySucceed && view.servers().size() > 1;
     }
 

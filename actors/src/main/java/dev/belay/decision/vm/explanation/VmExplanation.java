@@ -92,7 +92,8 @@ public final class VmExplanation {
 
     private static Protection failoverProtection(VmState state, ClusterView view) {
         return switch (state) {
-            case Running running when running.vm().needsLockstep() || running.vm().isResizingDisks() ->
+            case Running running
+                    when running.vm().needsLockstep() || running.vm().isResizingDisks() ->
                     Protection.DEGRADED;
             case Lockstep s ->
                     s.vm().isResizingDisks()
@@ -150,7 +151,9 @@ public final class VmExplanation {
         return state instanceof Present s
                 ? VmLevels.ipv6OnlyWarning(s.spec())
                         .or(() -> VmLevels.untestedWarning(s.spec()))
-                        .or(() -> StartReadiness.externalEditNotice(s.spec(), view).map(notice -> notice + "."))
+                        .or(() ->
+                                StartReadiness.externalEditNotice(s.spec(), view)
+                                        .map(notice -> notice + "."))
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
@@ -210,7 +213,8 @@ public final class VmExplanation {
      * Returns the reason for a migration as a clause that follows the source server's name, such as
      * ", which is being evacuated".
      */
-    private static String migrationReasonSuffix(Present state, ReplicaId replicaId, ClusterView view) {
+    private static String migrationReasonSuffix(
+            Present state, ReplicaId replicaId, ClusterView view) {
         if (state.vm().shouldMigrateFrom(replicaId.server())) {
             return ", with a migration requested to server "
                     + state.vm().migrationTarget().orElseThrow();
@@ -239,7 +243,8 @@ public final class VmExplanation {
                                     migrationReasonSuffix(s, s.replicaId(), view),
                                     s.candidate());
             case Pairing s ->
-                    pairingMessageFormat(s.purpose()).formatted(s.replicaId().server(), s.candidate());
+                    pairingMessageFormat(s.purpose())
+                            .formatted(s.replicaId().server(), s.candidate());
             case Syncing s when s.vm().diskLender().isPresent() ->
                     "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %d%%.%s"
                             .formatted(
@@ -371,7 +376,9 @@ public final class VmExplanation {
     private static String describeRunning(Running state, ClusterView view) {
         var server = state.replicaId().server();
         var staleReason = FailoverCoverage.staleReason(state.replicaId(), view);
-        if (staleReason.isEmpty() && state.vm().isResizingDisks() && state.vm().diskLender().isEmpty()) {
+        if (staleReason.isEmpty()
+                && state.vm().isResizingDisks()
+                && state.vm().diskLender().isEmpty()) {
             return "Running on server %s. Resizing its disks, which are resynced afterward."
                     .formatted(server);
         }
@@ -401,7 +408,8 @@ public final class VmExplanation {
                             FailoverCoverage.hasFailoverTarget(state, state.replicaId(), view)
                                     ? " If its server fails, the VM restarts from the mirror."
                                             + FailoverCoverage.failoverDisabledWarning(view)
-                                            + FailoverCoverage.quorumWarning(view, state.replicaId())
+                                            + FailoverCoverage.quorumWarning(
+                                                    view, state.replicaId())
                                     : " Not protected, because the VM could not restart from the mirror right now. "
                                             + FailoverCoverage.describeMirrorObstacle(state, view));
         }
@@ -417,14 +425,18 @@ public final class VmExplanation {
                     + (FailoverCoverage.hasFailoverTarget(state, state.replicaId(), view)
                             ? FailoverCoverage.failoverDisabledWarning(view)
                                     + FailoverCoverage.quorumWarning(view, state.replicaId())
-                            : " " + FailoverCoverage.describeMissingFailoverTarget(state, server, view));
+                            : " "
+                                    + FailoverCoverage.describeMissingFailoverTarget(
+                                            state, server, view));
         }
         return "Last seen running on server %s, which %s.%s"
-                .formatted(server, staleReason.get(), describeExpectedRecovery(state, server, view));
+                .formatted(
+                        server, staleReason.get(), describeExpectedRecovery(state, server, view));
     }
 
     /** Describes what will happen next if the VM's server is unresponsive or has restarted. */
-    private static String describeExpectedRecovery(Running state, ServerName server, ClusterView view) {
+    private static String describeExpectedRecovery(
+            Running state, ServerName server, ClusterView view) {
         var serverView = view.server(server);
         if (serverView.filter(ClusterView.ServerView::acceptsWork).isPresent()) {
             return " The VM will start again once that is confirmed.";
@@ -495,7 +507,8 @@ public final class VmExplanation {
                 ? s.vm().problem()
                         .map(problem ->
                                 "Since %s: %s. "
-                                        .formatted(formatProblemTime(problem), problem.description()))
+                                        .formatted(
+                                                formatProblemTime(problem), problem.description()))
                         .orElse("")
                 : "";
     }

@@ -36,7 +36,6 @@ import java.util.Optional;
  * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that
  * missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once a guest
  * has been sent, it never resumes on the source (safety.md 24).
- *
  */
 final class BorrowedDisks {
     private BorrowedDisks() {}
@@ -49,7 +48,8 @@ final class BorrowedDisks {
     static Optional<Decision<VmEvent, VmAction>> tryLeaveUnhealthyServer(
             VmDecisionBuilder builder, Running state, ReplicaId mirror, boolean isRetry) {
         var priorRefusals =
-                ServerEligibility.refusalsReportedByServers(state.vm().pairingAttempts().refusals());
+                ServerEligibility.refusalsReportedByServers(
+                        state.vm().pairingAttempts().refusals());
         boolean canLeave =
                 PairEligibility.areAllDisksMirrored(state.vm())
                         && usesUnhealthyComponent(state.vm(), state.replicaId(), builder.context())
@@ -68,7 +68,8 @@ final class BorrowedDisks {
                 : Optional.empty();
     }
 
-    private static boolean usesUnhealthyComponent(Vm vm, ReplicaId replicaId, VmDecisionContext context) {
+    private static boolean usesUnhealthyComponent(
+            Vm vm, ReplicaId replicaId, VmDecisionContext context) {
         return context.view().worstUnhealthyComponent(replicaId.server(), vm.spec()).isPresent();
     }
 
@@ -147,7 +148,9 @@ final class BorrowedDisks {
             return Optional.of(VmDecisionBuilder.ignored("one of the two servers may be down"));
         }
         return Optional.of(
-                builder.addEvent(new VmEvent.LocalDisksOutdated(context.at(), primary, mirror, reason))
+                builder.addEvent(
+                                new VmEvent.LocalDisksOutdated(
+                                        context.at(), primary, mirror, reason))
                         .addAction(new VmAction.BorrowDisks(primary, mirror))
                         .build());
     }
@@ -192,11 +195,17 @@ final class BorrowedDisks {
                     Optional.of(VmDecisionBuilder.ignored("there is no other disk copy"));
             case VmInput.Tick _ when state.vm().pairingAttempts().failures() == 0 ->
                     Optional.of(
-                            migrateToDiskLender(new VmDecisionBuilder(context, state), state, diskLender)
+                            migrateToDiskLender(
+                                            new VmDecisionBuilder(context, state),
+                                            state,
+                                            diskLender)
                                     .build());
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     Optional.of(
-                            migrateToDiskLender(new VmDecisionBuilder(context, state), state, diskLender)
+                            migrateToDiskLender(
+                                            new VmDecisionBuilder(context, state),
+                                            state,
+                                            diskLender)
                                     .build());
             case VmInput.Tick _, VmInput.BackOffElapsed _, VmInput.Stabilized _ ->
                     Optional.of(VmDecisionBuilder.ignored("running on the disks of " + diskLender));
@@ -218,7 +227,8 @@ final class BorrowedDisks {
                 builder,
                 replicaId,
                 "%s, and the mirror on server %s was lost: %s"
-                        .formatted(departureReason(builder, replicaId), diskLender.server(), reason),
+                        .formatted(
+                                departureReason(builder, replicaId), diskLender.server(), reason),
                 true);
     }
 
@@ -244,7 +254,8 @@ final class BorrowedDisks {
                     state.vm().pairingAttempts().refusals().equals(List.of(refusal.get()));
             return isAlreadyRecorded
                     ? builder
-                    : builder.addEvent(new VmEvent.NoPeerFound(builder.at(), List.of(refusal.get())));
+                    : builder.addEvent(
+                            new VmEvent.NoPeerFound(builder.at(), List.of(refusal.get())));
         }
         builder.addEvent(new VmEvent.PairGranted(builder.at(), state.replicaId(), diskLender));
         return builder.addAction(reserveMemoryAction(state.vm(), diskLender))
@@ -274,20 +285,24 @@ final class BorrowedDisks {
         var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
             case VmInput.SecondaryReady(var secondary, var address)
-                    when secondary.equals(diskLender) && address.purpose() == PairPurpose.MIGRATION ->
+                    when secondary.equals(diskLender)
+                            && address.purpose() == PairPurpose.MIGRATION ->
                     VmDecisionBuilder.actionOnly(
                             new VmAction.StartSync(state.primary(), diskLender, address));
             case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
                     when primary.equals(state.primary())
                             && secondary.equals(diskLender)
                             && VmPairing.shouldRecordProgress(state, stage, percent) ->
-                    builder.addEvent(new VmEvent.SyncProgressed(context.at(), diskLender, stage, percent))
+                    builder.addEvent(
+                                    new VmEvent.SyncProgressed(
+                                            context.at(), diskLender, stage, percent))
                             .build();
             // Ignore the report for now: the lender's server may recover shortly, and the primary
             // will repeat the report.
             case VmInput.GuestSent _
                     when ServerEligibility.isIncarnationLive(context.view(), diskLender)
-                            && !ServerEligibility.canContinueWithoutPeer(context.view(), diskLender) ->
+                            && !ServerEligibility.canContinueWithoutPeer(
+                                    context.view(), diskLender) ->
                     VmDecisionBuilder.ignored("the target server is not responding");
             case VmInput.GuestSent(var primary, var target)
                     when primary.equals(state.primary()) && target.equals(diskLender) ->
@@ -372,7 +387,8 @@ final class BorrowedDisks {
                                 ? List.of(
                                         new VmAction.BorrowDisks(replicaId, diskLender),
                                         SecondServerSearch.retryAction(vm))
-                                : List.<VmAction>of(new VmAction.BorrowDisks(replicaId, diskLender)))
+                                : List.<VmAction>of(
+                                        new VmAction.BorrowDisks(replicaId, diskLender)))
                 .orElse(List.of());
     }
 }

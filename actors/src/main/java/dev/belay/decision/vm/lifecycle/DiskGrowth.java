@@ -56,7 +56,8 @@ public final class DiskGrowth {
         return current.disks().size() == requested.disks().size()
                 && IntStream.range(0, current.disks().size())
                         .allMatch(i ->
-                                isUnchangedOrGrown(current.disks().get(i), requested.disks().get(i)));
+                                isUnchangedOrGrown(
+                                        current.disks().get(i), requested.disks().get(i)));
     }
 
     private static boolean isUnchangedOrGrown(DiskSpec current, DiskSpec requested) {

@@ -48,7 +48,9 @@ final class RevertUndo {
                         undo.spec())
                 .<Decision<VmEvent, VmAction>>map(Decision::conflict)
                 .orElseGet(() ->
-                        builder.addEvent(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
+                        builder.addEvent(
+                                        new VmEvent.DisksInherited(
+                                                at, undo.disks(), Optional.empty()))
                                 .build());
     }
 }

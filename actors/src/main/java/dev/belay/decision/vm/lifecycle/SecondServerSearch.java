@@ -57,7 +57,8 @@ final class SecondServerSearch {
         }
         var vm = builder.vm();
         var view = builder.view();
-        var priorRefusals = ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals());
+        var priorRefusals =
+                ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals());
         boolean hasUntriedCandidate =
                 PairEligibility.candidates(
                                 vm,
@@ -152,7 +153,8 @@ final class SecondServerSearch {
     static List<VmAction> pendingActions(Vm vm) {
         boolean isBackingOff =
                 vm.pairingAttempts().failures() > 0
-                        || !ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals())
+                        || !ServerEligibility.refusalsReportedByServers(
+                                        vm.pairingAttempts().refusals())
                                 .isEmpty();
         return vm.needsSecondServer() && isBackingOff ? List.of(retryAction(vm)) : List.of();
     }

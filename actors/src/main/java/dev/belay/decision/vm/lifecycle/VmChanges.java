@@ -166,7 +166,8 @@ final class VmChanges {
         }
         boolean isLockstepPair =
                 state instanceof Lockstep
-                        || (state instanceof Syncing syncing && syncing.purpose() == PairPurpose.LOCKSTEP);
+                        || (state instanceof Syncing syncing
+                                && syncing.purpose() == PairPurpose.LOCKSTEP);
         return isLockstepPair
                 ? Optional.of(
                         "Cannot change an ISO while VM '%1$s' is in lockstep, because both instances would have to switch at the same instant. Run belay vm protect %1$s --level component --wait, repeat this change, then run belay vm protect %1$s --level system")

@@ -45,14 +45,12 @@ final class VmCreation {
             return levelRejection.get();
         }
         var previousOwner = request.diskSource().vm();
-        var renamedFrom =
-                Optional.of(previousOwner).filter(name -> !name.equals(spec.name()));
+        var renamedFrom = Optional.of(previousOwner).filter(name -> !name.equals(spec.name()));
         var candidates =
                 request.diskSource().orphanedDisks().stream()
                         .filter(orphaned -> !orphaned.detached())
                         .filter(orphaned ->
-                                renamedFrom.isPresent()
-                                        || state.orphanedDisks().contains(orphaned))
+                                renamedFrom.isPresent() || state.orphanedDisks().contains(orphaned))
                         .toList();
         var selected =
                 candidates.stream()
@@ -74,8 +72,7 @@ final class VmCreation {
         var builder = builderWithNewVm(state, context, spec, request.start());
         var rejection =
                 DiskChange.rejectionReason(
-                        DiskChange.withInheritedDisks(
-                                builder.vm(), selected.get(), renamedFrom),
+                        DiskChange.withInheritedDisks(builder.vm(), selected.get(), renamedFrom),
                         spec);
         return rejection.isPresent()
                 ? reject(rejection.get())

@@ -30,7 +30,8 @@ final class VmGuestEvents {
     }
 
     /** Terminates a QEMU process that did not exit when its guest powered off. */
-    static VmDecisionBuilder terminateAfterPowerOff(VmDecisionBuilder builder, ReplicaId replicaId) {
+    static VmDecisionBuilder terminateAfterPowerOff(
+            VmDecisionBuilder builder, ReplicaId replicaId) {
         return applyPowerOffPolicy(builder, replicaId)
                 .addEvent(
                         new VmEvent.StopBegan(

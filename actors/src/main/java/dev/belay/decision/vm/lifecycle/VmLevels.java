@@ -33,7 +33,8 @@ public final class VmLevels {
     }
 
     /** Returns a rejection if the spec is incompatible with the level, regardless of the server. */
-    static Optional<Rejected<VmEvent, VmAction>> checkRequirements(VmSpec spec, ProtectionLevel level) {
+    static Optional<Rejected<VmEvent, VmAction>> checkRequirements(
+            VmSpec spec, ProtectionLevel level) {
         if (level != ProtectionLevel.RESTART && spec.runsOnXen()) {
             return reject(
                     "A Xen guest supports only level RESTART. For a higher level, release it and run belay vm import on a KVM server");

@@ -19,8 +19,8 @@ import java.util.Optional;
 
 /**
  * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of
- * its disks. {@link VmPairing} sets up the mirror. If the local disks fail, the VM runs on the disks
- * of the mirror, which becomes its disk lender (see {@link BorrowedDisks}). Going solo means
+ * its disks. {@link VmPairing} sets up the mirror. If the local disks fail, the VM runs on the
+ * disks of the mirror, which becomes its disk lender (see {@link BorrowedDisks}). Going solo means
  * continuing without the mirror. Mirroring ends in one of these ways:
  *
  * <pre>
@@ -37,7 +37,6 @@ import java.util.Optional;
  * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write
  * is acknowledged (safety.md 2). Only the server that runs the guest is trusted to report a missed
  * write (safety.md 7).
- *
  */
 final class VmMirror {
     private VmMirror() {}
@@ -130,8 +129,10 @@ final class VmMirror {
                     Optional.of(
                             EvacuationPolicy.shouldLeaveServer(
                                             state.vm(), state.replicaId().server(), context.view())
-                                    ? VmDecisionBuilder.actionOnly(scheduleFailureCountReset(mirror))
-                                    : builder.addEvent(new VmEvent.VmStabilized(context.at(), epoch))
+                                    ? VmDecisionBuilder.actionOnly(
+                                            scheduleFailureCountReset(mirror))
+                                    : builder.addEvent(
+                                                    new VmEvent.VmStabilized(context.at(), epoch))
                                             .build());
             case VmInput.Tick _ when DiskJobs.mustDeferPlannedChanges(builder) -> Optional.empty();
             case VmInput.Tick _ when state.vm().isResizingDisks() ->
@@ -190,7 +191,8 @@ final class VmMirror {
                     builder, state, "replacing the mirror with a lockstep secondary");
         }
         var priorRefusals =
-                ServerEligibility.refusalsReportedByServers(builder.vm().pairingAttempts().refusals());
+                ServerEligibility.refusalsReportedByServers(
+                        builder.vm().pairingAttempts().refusals());
         SecondServerSearch.recordRefusals(
                 builder, PairPurpose.LOCKSTEP, state.replicaId(), priorRefusals);
         return builder;
@@ -202,7 +204,9 @@ final class VmMirror {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.addEvent(new VmEvent.SoloGranted(builder.at(), primary, mirror, reason))
+                        builder.addEvent(
+                                        new VmEvent.SoloGranted(
+                                                builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.GoSolo(primary, mirror))
                                 .addAction(new VmAction.StopReplica(mirror, true)))
                 .orElse(builder);
@@ -249,7 +253,8 @@ final class VmMirror {
                     if (vm.pairingAttempts().failures() > 0) {
                         actions.add(scheduleFailureCountReset(mirror));
                     }
-                    if (!ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals())
+                    if (!ServerEligibility.refusalsReportedByServers(
+                                    vm.pairingAttempts().refusals())
                             .isEmpty()) {
                         actions.add(SecondServerSearch.retryAction(vm));
                     }

@@ -39,7 +39,6 @@ import java.util.List;
  * Completion is recorded only after both servers confirm it. The secondary is asked only after the
  * primary has reported completion, so the secondary's reply implies both confirmations (safety.md
  * 22).
- *
  */
 final class VmPairing {
     private static final int MIN_PROGRESS_STEP_PERCENT = 10;
@@ -86,7 +85,8 @@ final class VmPairing {
                     SecondServerSearch.search(
                                     new VmDecisionBuilder(context, state),
                                     state.replicaId(),
-                                    ServerEligibility.withReportedRefusal(state.refusals(), server, reason))
+                                    ServerEligibility.withReportedRefusal(
+                                            state.refusals(), server, reason))
                             .build();
             case VmInput.Tick _ ->
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
@@ -124,7 +124,8 @@ final class VmPairing {
         return SecondServerSearch.search(
                         builder,
                         state.replicaId(),
-                        ServerEligibility.withReportedRefusal(state.refusals(), state.candidate(), reason))
+                        ServerEligibility.withReportedRefusal(
+                                state.refusals(), state.candidate(), reason))
                 .build();
     }
 
@@ -285,7 +286,8 @@ final class VmPairing {
                             || (EvacuationPolicy.isReadyToMigrate(vm, state.primary(), view)
                                     && !DiskJobConflicts.mustDeferChanges(state, view));
             case LOCKSTEP -> !vm.needsLockstep();
-            case MIGRATION -> !EvacuationPolicy.shouldLeaveServer(vm, state.primary().server(), view);
+            case MIGRATION ->
+                    !EvacuationPolicy.shouldLeaveServer(vm, state.primary().server(), view);
         };
     }
 
@@ -314,7 +316,9 @@ final class VmPairing {
         if (state.purpose() == PairPurpose.MIGRATION) {
             return completeMigration(builder, state).build();
         }
-        builder.addEvent(new VmEvent.LockstepReached(builder.at(), state.primary(), state.secondary()))
+        builder.addEvent(
+                        new VmEvent.LockstepReached(
+                                builder.at(), state.primary(), state.secondary()))
                 .addAction(
                         new VmAction.ScheduleFailureCountReset(
                                 VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
@@ -351,6 +355,7 @@ final class VmPairing {
 
     /**
      * Aborts the sync and terminates the secondary.
+     *
      * @param skipGoSolo true if the primary has already left the pair or is also being terminated
      */
     static VmDecisionBuilder abortSync(

@@ -63,6 +63,7 @@ public final class VmPendingActions {
      * its server has a newer incarnation (generation number) than the replica, for example after a
      * reboot. Resending a stale reservation would start a loop: the memory would be released and
      * requested again until fencing is confirmed.
+     *
      * @param view evaluated only if there are pending actions
      */
     public static List<VmAction> pendingActions(VmState state, Supplier<ClusterView> view) {
@@ -171,7 +172,8 @@ public final class VmPendingActions {
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(),
-                                PairEligibility.secondServerMemoryMiB(s.spec(), PairPurpose.LOCKSTEP)));
+                                PairEligibility.secondServerMemoryMiB(
+                                        s.spec(), PairPurpose.LOCKSTEP)));
                 if (s.vm().pairingAttempts().failures() > 0) {
                     actions.add(
                             new VmAction.ScheduleFailureCountReset(
@@ -209,7 +211,8 @@ public final class VmPendingActions {
         actions.addAll(isoActions(vm, replicaId));
         if (vm.consecutiveFailures() > 0) {
             actions.add(
-                    new VmAction.ScheduleFailureCountReset(VmRecovery.STABLE_RUN_TIME, replicaId.epoch()));
+                    new VmAction.ScheduleFailureCountReset(
+                            VmRecovery.STABLE_RUN_TIME, replicaId.epoch()));
         }
         return actions;
     }

@@ -32,12 +32,15 @@ final class VmPlacement {
 
     /**
      * Takes the next step toward the desired state.
+     *
      * @param priorRefusals servers that have refused and are skipped for now
      * @param placeImmediately true to place the VM without waiting for its dependencies and without
-     * leaving memory for higher-priority VMs
+     *     leaving memory for higher-priority VMs
      */
     static VmDecisionBuilder advance(
-            VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean placeImmediately) {
+            VmDecisionBuilder builder,
+            List<PlacementRefusal> priorRefusals,
+            boolean placeImmediately) {
         var vm = builder.vm();
         if (vm.deleting() || vm.desired() == DesiredState.STOPPED) {
             return finishStop(builder);
@@ -69,7 +72,8 @@ final class VmPlacement {
                 view.servers().stream()
                         .sorted(Comparator.comparing(server -> server.name().value()))
                         .flatMap(server ->
-                                findRefusal(vm, view, server, priorRefusals, placeImmediately).stream())
+                                findRefusal(vm, view, server, priorRefusals, placeImmediately)
+                                        .stream())
                         .toList();
         boolean isAlreadyRecorded =
                 builder.state() instanceof Waiting waiting && waiting.refusals().equals(refusals);
@@ -97,7 +101,10 @@ final class VmPlacement {
      * server may return shortly.
      */
     private static Optional<ServerView> quarantinedFallback(
-            Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals, boolean placeImmediately) {
+            Vm vm,
+            ClusterView view,
+            List<PlacementRefusal> priorRefusals,
+            boolean placeImmediately) {
         boolean hasSuspectCandidate =
                 view.servers().stream()
                         .filter(server -> server.suspect() && !server.quarantined())

@@ -52,7 +52,8 @@ public final class VmRecovery {
         return switch (input) {
             case VmInput.ServerLost(var server, var incarnation, var evidence)
                     when ReplicaIds.isHostedBy(replicaId, server, incarnation) ->
-                    onServerLost(new VmDecisionBuilder(context, state), replicaId, evidence).build();
+                    onServerLost(new VmDecisionBuilder(context, state), replicaId, evidence)
+                            .build();
             case VmInput.FenceProved fenceProved
                     when ReplicaIds.proofCovers(fenceProved, replicaId) -> {
                 var builder =
@@ -84,7 +85,8 @@ public final class VmRecovery {
                                         context.at(),
                                         failover.completedOn(replicaId.server(), context.at()))));
         if (builder.vm().consecutiveFailures() > 0) {
-            builder.addAction(new VmAction.ScheduleFailureCountReset(STABLE_RUN_TIME, replicaId.epoch()));
+            builder.addAction(
+                    new VmAction.ScheduleFailureCountReset(STABLE_RUN_TIME, replicaId.epoch()));
         }
         return SecondServerSearch.searchIfNeeded(builder);
     }
@@ -113,7 +115,8 @@ public final class VmRecovery {
         builder.addReportStep("failed to start on " + replicaId.server() + ": " + reason)
                 .addEvent(terminationEvent(builder, replicaId, reason, true, failure.neverRan()));
         // Back off eventually, or a VM that fails on every server would retry in a tight loop.
-        return failure.retryElsewhere() && builder.vm().consecutiveFailures() <= MAX_FAILURES_PER_SERVER
+        return failure.retryElsewhere()
+                        && builder.vm().consecutiveFailures() <= MAX_FAILURES_PER_SERVER
                 ? placeElsewhere(builder, replicaId, reason)
                 : backOff(builder, replicaId);
     }
@@ -172,7 +175,9 @@ public final class VmRecovery {
         beginFailover(builder, replicaId, reason, false);
         return builder.addReportSteps(
                         List.of(new Step(context.at(), replicaId.server().value(), reason, -1)))
-                .addEvent(new VmEvent.StopBegan(context.at(), replicaId, true, useOtherServer, reason))
+                .addEvent(
+                        new VmEvent.StopBegan(
+                                context.at(), replicaId, true, useOtherServer, reason))
                 .addAction(new VmAction.StopReplica(replicaId, true));
     }
 
@@ -258,7 +263,8 @@ public final class VmRecovery {
         var refusal =
                 new PlacementRefusal(
                         lastReplicaId.server(),
-                        "the VM failed there %d times in a row".formatted(builder.vm().consecutiveFailures()),
+                        "the VM failed there %d times in a row"
+                                .formatted(builder.vm().consecutiveFailures()),
                         true);
         var view = builder.view();
         boolean useOtherServer =
@@ -287,7 +293,8 @@ public final class VmRecovery {
                         .filter(server ->
                                 !server.live()
                                         || server.suspect()
-                                        || !server.incarnation().equals(lastReplicaId.incarnation()))
+                                        || !server.incarnation()
+                                                .equals(lastReplicaId.incarnation()))
                         .isPresent();
         if (isServerUnusable) {
             return VmPlacement.placeOrStop(builder, List.of());
@@ -321,7 +328,14 @@ public final class VmRecovery {
     private static VmDecisionBuilder backOff(VmDecisionBuilder builder, ReplicaId lastReplicaId) {
         var delay =
                 Duration.ofSeconds(
-                        Math.min(30, 1L << Math.min(5, Math.max(0, builder.vm().consecutiveFailures() - 2))));
+                        Math.min(
+                                30,
+                                1L
+                                        << Math.min(
+                                                5,
+                                                Math.max(
+                                                        0,
+                                                        builder.vm().consecutiveFailures() - 2))));
         return builder.addReportStep(
                         "waiting %d s before the next attempt".formatted(delay.toSeconds()))
                 .addEvent(new VmEvent.BackOffBegan(builder.at(), lastReplicaId, delay))
@@ -337,20 +351,23 @@ public final class VmRecovery {
             return;
         }
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
-        builder.addEvent(new VmEvent.FailoverBegan(builder.at(), number, cause, replicaId, needsFencing));
+        builder.addEvent(
+                new VmEvent.FailoverBegan(builder.at(), number, cause, replicaId, needsFencing));
     }
 
     /**
      * Begins the report of a planned move to another server. Unlike {@link #beginFailover}, this
      * does not increase the failover count.
      */
-    static void beginPlannedFailover(VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
+    static void beginPlannedFailover(
+            VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
         if (builder.vm().failover().isPresent()) {
             builder.addReportStep(reason);
             return;
         }
         builder.addEvent(
-                new VmEvent.FailoverBegan(builder.at(), Failover.PLANNED, reason, replicaId, false));
+                new VmEvent.FailoverBegan(
+                        builder.at(), Failover.PLANNED, reason, replicaId, false));
     }
 
     static String describeExit(Cause cause, String detail) {
@@ -380,7 +397,9 @@ public final class VmRecovery {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.addEvent(new VmEvent.MirrorEnded(builder.at(), primary, mirror, reason))
+                        builder.addEvent(
+                                        new VmEvent.MirrorEnded(
+                                                builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.StopReplica(mirror, true))
                                 .addAction(new VmAction.Release(mirror.server(), mirror.epoch())))
                 .orElse(builder);

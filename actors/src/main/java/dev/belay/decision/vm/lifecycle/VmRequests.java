@@ -94,7 +94,8 @@ final class VmRequests {
 
     private static Decision<VmEvent, VmAction> start(VmDecisionBuilder builder) {
         boolean wasStopped = builder.state() instanceof Stopped;
-        builder.addEvent(new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
+        builder.addEvent(
+                new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
         return (wasStopped ? VmPlacement.placeOrStop(builder, List.of()) : builder).build();
     }
 

@@ -42,7 +42,8 @@ final class VmRunning {
                             .build();
             case VmInput.LockstepGuestPoweredOff(var replicaId)
                     when replicaId.equals(state.replicaId()) ->
-                    VmGuestEvents.terminateAfterPowerOff(new VmDecisionBuilder(context, state), replicaId)
+                    VmGuestEvents.terminateAfterPowerOff(
+                                    new VmDecisionBuilder(context, state), replicaId)
                             .build();
             case VmInput.DiskFailed(var replicaId, var disk, var reason)
                     when replicaId.equals(state.replicaId()) ->
@@ -53,7 +54,8 @@ final class VmRunning {
                                     true)
                             .build();
             case VmInput.Stabilized(var epoch)
-                    when epoch.equals(state.replicaId().epoch()) && state.vm().consecutiveFailures() > 0 ->
+                    when epoch.equals(state.replicaId().epoch())
+                            && state.vm().consecutiveFailures() > 0 ->
                     new VmDecisionBuilder(context, state)
                             .addEvent(new VmEvent.VmStabilized(context.at(), epoch))
                             .build();
@@ -81,7 +83,8 @@ final class VmRunning {
         if (VmMigration.shouldCancel(state, context)) {
             return VmMigration.cancel(builder).build();
         }
-        if (shouldRestartElsewhere(state, context.view()) && !DiskJobs.mustDeferPlannedChanges(builder)) {
+        if (shouldRestartElsewhere(state, context.view())
+                && !DiskJobs.mustDeferPlannedChanges(builder)) {
             return VmRecovery.shutDownToRestartElsewhere(
                             builder,
                             state.replicaId(),
@@ -91,7 +94,8 @@ final class VmRunning {
         // Once the VM no longer needs to leave its server, its record of failed migrations is
         // obsolete. VmStabilized clears that record.
         return hasObsoleteMigrationFailures(state, context.view())
-                ? builder.addEvent(new VmEvent.VmStabilized(context.at(), state.replicaId().epoch()))
+                ? builder.addEvent(
+                                new VmEvent.VmStabilized(context.at(), state.replicaId().epoch()))
                         .build()
                 : SecondServerSearch.searchIfNeeded(builder).build();
     }

@@ -74,7 +74,8 @@ final class VmSolo {
                     when primary.equals(state.primary())
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
-                            && ServerEligibility.canContinueWithoutPeer(context.view(), secondary) ->
+                            && ServerEligibility.canContinueWithoutPeer(
+                                    context.view(), secondary) ->
                     plannedFailover(
                                     state,
                                     context,
@@ -127,7 +128,8 @@ final class VmSolo {
                 }
                 var secondaryFailure = failureReason(input, state.secondary());
                 yield secondaryFailure.isPresent()
-                                && ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
+                                && ServerEligibility.canContinueWithoutPeer(
+                                        context.view(), state.primary())
                         ? failover(state, context, state.primary(), secondaryFailure.get()).build()
                         : VmDecisionBuilder.ignoredInput("running in lockstep", input);
             }
@@ -246,7 +248,8 @@ final class VmSolo {
     private static Decision<VmEvent, VmAction> evacuateIfNeeded(
             Lockstep state, VmDecisionContext context) {
         return EvacuationPolicy.replicaToKeepIfPairMustSplit(state, context.view())
-                .filter(survivor -> ServerEligibility.canContinueWithoutPeer(context.view(), survivor))
+                .filter(survivor ->
+                        ServerEligibility.canContinueWithoutPeer(context.view(), survivor))
                 .map(survivor ->
                         survivor.equals(state.secondary())
                                 ? beginHandOver(state, context, false)
@@ -264,7 +267,8 @@ final class VmSolo {
 
     static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
         return state instanceof Lockstep lockstep
-                        && ServerEligibility.canContinueWithoutPeer(context.view(), lockstep.secondary())
+                        && ServerEligibility.canContinueWithoutPeer(
+                                context.view(), lockstep.secondary())
                 ? beginHandOver(lockstep, context, true)
                 : rejectSwitchover(state);
     }
@@ -355,7 +359,8 @@ final class VmSolo {
                 ? Optional.of(state.primary())
                 : Optional.of(state.secondary())
                         .filter(secondary ->
-                                ServerEligibility.canContinueWithoutPeer(context.view(), secondary));
+                                ServerEligibility.canContinueWithoutPeer(
+                                        context.view(), secondary));
     }
 
     private static ReplicaId loserOf(Lockstep state, ReplicaId winner) {
@@ -438,7 +443,10 @@ final class VmSolo {
                             .findFirst();
             if (terminatedPeer.isPresent()) {
                 return new Accepted<>(
-                        List.of(), List.of(new VmAction.ScheduleDeadlineExtensionExpiry(terminatedPeer.get())));
+                        List.of(),
+                        List.of(
+                                new VmAction.ScheduleDeadlineExtensionExpiry(
+                                        terminatedPeer.get())));
             }
         }
         var terminatedLosers =
@@ -487,7 +495,8 @@ final class VmSolo {
     private static boolean isLoserTerminated(Present state, VmInput input, ReplicaId replicaId) {
         return switch (state) {
             case VmState.FailingOver _ ->
-                    input instanceof VmInput.DeadlineExtensionExpired(var peer) && peer.equals(replicaId);
+                    input instanceof VmInput.DeadlineExtensionExpired(var peer)
+                            && peer.equals(replicaId);
             case GoingSolo _, VmState.Stopping _ -> ReplicaIds.provesTermination(input, replicaId);
             default -> ReplicaIds.isTerminatedOrLost(input, replicaId);
         };

@@ -44,10 +44,8 @@ import java.util.stream.Stream;
  *     +--Start  +------------------- Stop, GuestPanicked, DiskFailed ----------------------------------+
  * </pre>
  *
- * <p>A replica is the VM's process on one server, and a {@link ReplicaId} identifies it.
- * Invariant: a start is granted only when no older replica can still be running (safety.md
- * 1, 13).
- *
+ * <p>A replica is the VM's process on one server, and a {@link ReplicaId} identifies it. Invariant:
+ * a start is granted only when no older replica can still be running (safety.md 1, 13).
  */
 public final class VmStateMachine {
     private VmStateMachine() {}
@@ -190,7 +188,8 @@ public final class VmStateMachine {
     }
 
     private static List<ReplicaId> expectedReplicas(VmState state) {
-        return Stream.concat(ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
+        return Stream.concat(
+                        ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
                 .toList();
     }
 
@@ -203,7 +202,8 @@ public final class VmStateMachine {
                                     ServerEligibility.refusalsReportedByServers(state.refusals()))
                             .build();
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
-                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of()).build();
+                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of())
+                            .build();
             case VmInput.PriorityWaitElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     VmPlacement.advance(
                                     new VmDecisionBuilder(context, state),
@@ -233,7 +233,8 @@ public final class VmStateMachine {
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
                     VmPlacement.placeOrStop(
                                     new VmDecisionBuilder(context, state),
-                                    ServerEligibility.withReportedRefusal(state.refusals(), server, reason))
+                                    ServerEligibility.withReportedRefusal(
+                                            state.refusals(), server, reason))
                             .build();
             // If the chosen server has become unavailable, try other servers instead of waiting for
             // its reply.
@@ -343,10 +344,12 @@ public final class VmStateMachine {
             // to be fenced.
             case VmInput.ServerLost(var server, var incarnation, _)
                     when ReplicaIds.isHostedBy(state.lastReplicaId(), server, incarnation) ->
-                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of()).build();
+                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of())
+                            .build();
             case VmInput.FenceProved fenceProved
                     when ReplicaIds.proofCovers(fenceProved, state.lastReplicaId()) ->
-                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of()).build();
+                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of())
+                            .build();
             default -> VmDecisionBuilder.ignoredInput("waiting to retry", input);
         };
     }

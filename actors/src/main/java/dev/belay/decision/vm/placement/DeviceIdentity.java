@@ -55,7 +55,9 @@ public final class DeviceIdentity {
     public static VmSpec resolveForRevert(VmSpec requested, VmSpec current, VmSpec backupSpec) {
         var specWithSlots =
                 assignSlots(
-                        requested, inheritedSlots(current, requested), inheritedSlots(backupSpec, requested));
+                        requested,
+                        inheritedSlots(current, requested),
+                        inheritedSlots(backupSpec, requested));
         var bootDisk = BootOrder.bootDiskName(backupSpec);
         return BootOrder.bootDiskName(specWithSlots).equals(bootDisk)
                 ? specWithSlots
@@ -174,7 +176,10 @@ public final class DeviceIdentity {
                 requestedOrder.isEmpty()
                         && !isFirstDiskNew
                         && BootOrder.isAttached(requested, previousBootDisk);
-        var bootDisk = isBootDiskReplaced || isChosenByDiskOrder ? firstListedDisk.get() : previousBootDisk;
+        var bootDisk =
+                isBootDiskReplaced || isChosenByDiskOrder
+                        ? firstListedDisk.get()
+                        : previousBootDisk;
         if (order.isEmpty() && bootDisk.equals(firstListedDisk.get())) {
             return order;
         }

@@ -89,10 +89,12 @@ public final class DiskJobConflicts {
 
     private static boolean isMigrating(VmState.Present state, ClusterView view) {
         return switch (state) {
-            case VmState.Running s -> EvacuationPolicy.isReadyToMigrate(s.vm(), s.replicaId(), view);
+            case VmState.Running s ->
+                    EvacuationPolicy.isReadyToMigrate(s.vm(), s.replicaId(), view);
             case VmState.Pairing s -> s.purpose() == PairPurpose.MIGRATION;
             case VmState.Syncing s -> s.purpose() == PairPurpose.MIGRATION;
-            case VmState.Lockstep s -> EvacuationPolicy.replicaToKeepIfPairMustSplit(s, view).isPresent();
+            case VmState.Lockstep s ->
+                    EvacuationPolicy.replicaToKeepIfPairMustSplit(s, view).isPresent();
             default -> false;
         };
     }

@@ -99,7 +99,8 @@ public final class EvacuationPolicy {
      * new secondary there. An unhealthy component splits the pair only if the component is on the
      * primary's server.
      */
-    public static Optional<ReplicaId> replicaToKeepIfPairMustSplit(Lockstep state, ClusterView view) {
+    public static Optional<ReplicaId> replicaToKeepIfPairMustSplit(
+            Lockstep state, ClusterView view) {
         boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
         boolean secondaryMustLeave =
                 isDepartureRequested(state.vm(), state.secondary().server(), view);
@@ -133,7 +134,8 @@ public final class EvacuationPolicy {
                         state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
                 .anyMatch(server ->
                         server.freeMiB()
-                                >= PairEligibility.secondServerMemoryMiB(state.spec(), PairPurpose.LOCKSTEP)
+                                >= PairEligibility.secondServerMemoryMiB(
+                                                state.spec(), PairPurpose.LOCKSTEP)
                                         + VmPriority.claimedMiB(state.spec(), server, view));
     }
 

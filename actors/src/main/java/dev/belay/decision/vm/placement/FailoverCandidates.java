@@ -52,7 +52,8 @@ public final class FailoverCandidates {
         return state.vm().shouldRun()
                 && ServerEligibility.hasUpToDateDisks(state.vm(), server)
                 && !isOn(server, ReplicaIds.current(state))
-                && !(state instanceof VmState.Lockstep && isOn(server, ReplicaIds.secondary(state)));
+                && !(state instanceof VmState.Lockstep
+                        && isOn(server, ReplicaIds.secondary(state)));
     }
 
     /**

@@ -67,7 +67,8 @@ public final class FailoverCapacity {
             if (target.isPresent()) {
                 placedVms.add(vmName(state));
                 viewAfterPlacements =
-                        withMemoryReserved(viewAfterPlacements, target.get(), state.spec().memoryMiB());
+                        withMemoryReserved(
+                                viewAfterPlacements, target.get(), state.spec().memoryMiB());
             } else if (ServerEligibility.bestServerIncludingQuarantined(state.vm(), view, refusals)
                     .isPresent()) {
                 shortages.put(

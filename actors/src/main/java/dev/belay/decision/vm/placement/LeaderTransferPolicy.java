@@ -20,10 +20,11 @@ import java.util.Optional;
  *
  * <p>Time is measured in polls, which occur at a fixed interval whether or not this node leads. The
  * state is local to each node.
+ *
  * @param preferredLeader the voter that the last poll chose
  * @param consecutivePolls the number of consecutive polls that chose that voter
  * @param pollsSinceTransfer the polls since this node's last transfer, capped at {@link
- * #MAX_COUNTED_POLLS}
+ *     #MAX_COUNTED_POLLS}
  * @param backoffExponent how many times the cooldown has doubled
  */
 public record LeaderTransferPolicy(
@@ -53,6 +54,7 @@ public record LeaderTransferPolicy(
 
     /**
      * A possible leader.
+     *
      * @param eligible whether the voter responds and has caught up with the leader's log
      */
     public record Voter(ServerName name, boolean witness, boolean eligible, int failureCost) {}

@@ -43,7 +43,9 @@ final class NicMatching {
         matching.matchRemaining((requestedIndex, existingIndex) ->
                 requested.get(requestedIndex).mac().equals(existing.get(existingIndex).mac()));
         matching.matchRemaining((requestedIndex, existingIndex) ->
-                requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, requestedIndex).key(), -1)
+                requestedSpec
+                                .slots()
+                                .getOrDefault(Slots.nic(requestedSpec, requestedIndex).key(), -1)
                         == Slots.nic(existingSpec, existingIndex).slotIn(existingSpec));
         // First match the requested NICs that specify no MAC address. Any other unmatched NIC
         // specifies a MAC address that the VM does not have, so it is more likely to be new.
@@ -71,7 +73,8 @@ final class NicMatching {
     private void matchRemaining(BiPredicate<Integer, Integer> rule) {
         for (int requestedIndex = 0; requestedIndex < requested.size(); requestedIndex++) {
             for (int existingIndex = 0; existingIndex < existing.size(); existingIndex++) {
-                if (!matches.containsValue(existingIndex) && rule.test(requestedIndex, existingIndex)) {
+                if (!matches.containsValue(existingIndex)
+                        && rule.test(requestedIndex, existingIndex)) {
                     matches.putIfAbsent(requestedIndex, existingIndex);
                 }
             }

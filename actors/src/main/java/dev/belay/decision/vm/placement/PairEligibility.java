@@ -105,6 +105,7 @@ public final class PairEligibility {
     /**
      * Returns why {@code target} is not eligible for this purpose. No server is eligible while the
      * cluster is disarmed, that is, while automatic failover is turned off.
+     *
      * @param source the server that runs the VM
      */
     public static Optional<PlacementRefusal> refusal(
@@ -141,7 +142,8 @@ public final class PairEligibility {
      * caller then ignores that server's missing prerequisites, because a disk copy is useful even
      * on a server that cannot start the VM.
      */
-    private static boolean isAdoptedVmWithSoleMirrorCandidate(Vm vm, PairPurpose purpose, ClusterView view) {
+    private static boolean isAdoptedVmWithSoleMirrorCandidate(
+            Vm vm, PairPurpose purpose, ClusterView view) {
         return purpose == PairPurpose.MIRROR
                 && vm.spec().adopted().isPresent()
                 && view.servers().size() == 2;
@@ -206,12 +208,13 @@ public final class PairEligibility {
     /**
      * Returns a refusal if the VM's current server cannot be paired with any target.
      *
-     * @param sourceView empty if the server's status is unknown, in which case compatibility cannot be
-     *     checked
+     * @param sourceView empty if the server's status is unknown, in which case compatibility cannot
+     *     be checked
      */
     static Optional<PlacementRefusal> sourceRefusal(
             PairPurpose purpose, ServerName sourceName, Optional<ServerView> sourceView) {
-        return sourceView.map(source -> qemuProblem(purpose, source))
+        return sourceView
+                .map(source -> qemuProblem(purpose, source))
                 .orElse(Optional.of("the server's status is not known yet"))
                 .map(reason ->
                         new PlacementRefusal(
@@ -310,7 +313,8 @@ public final class PairEligibility {
                 isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
         return spec.hardware()
                 .cpu()
-                .map(vmCpuModel -> targetCpu.incompatibilityWith(sourceCpu, source.name(), vmCpuModel))
+                .map(vmCpuModel ->
+                        targetCpu.incompatibilityWith(sourceCpu, source.name(), vmCpuModel))
                 .orElseGet(() -> targetCpu.incompatibilityWith(sourceCpu, source.name()))
                 .or(() ->
                         targetCpu
@@ -340,7 +344,8 @@ public final class PairEligibility {
         return servers.stream()
                 .filter(_ -> targetCpu.scalesTsc() && !targetCpu.hasSameTscRate(cpuOf(source)))
                 .filter(server -> spec.placement().allows(server.name()))
-                .filter(server -> !cpuOf(server).scalesTsc() && cpuOf(server).hasSameTscRate(targetCpu))
+                .filter(server ->
+                        !cpuOf(server).scalesTsc() && cpuOf(server).hasSameTscRate(targetCpu))
                 .findFirst()
                 .map(server ->
                         new PlacementRefusal(

@@ -215,7 +215,8 @@ public final class ServerEligibility {
      * Returns the refusals that carry over to the next attempt. See {@link
      * PlacementRefusal#reportedByServer}.
      */
-    public static List<PlacementRefusal> refusalsReportedByServers(List<PlacementRefusal> refusals) {
+    public static List<PlacementRefusal> refusalsReportedByServers(
+            List<PlacementRefusal> refusals) {
         return refusals.stream().filter(PlacementRefusal::reportedByServer).toList();
     }
 

@@ -73,7 +73,8 @@ public final class StartOrder {
                         !ReplicaIds.isDownOrFailingOver(state)
                                 && ReplicaIds.current(state)
                                         .filter(replicaId ->
-                                                ServerEligibility.isIncarnationLive(view, replicaId))
+                                                ServerEligibility.isIncarnationLive(
+                                                        view, replicaId))
                                         .isPresent()
                                 && !(state instanceof VmState.Starting
                                         || state instanceof VmState.Stopping);

@@ -40,8 +40,8 @@ public final class UnreachablePairs {
                         .toList();
         return !hostedVms.isEmpty()
                 && hostedVms.stream()
-                        .allMatch(
-                                vm -> isInUnreachablePair(serverState.server(), vm, isPeerUnreachable));
+                        .allMatch(vm ->
+                                isInUnreachablePair(serverState.server(), vm, isPeerUnreachable));
     }
 
     /**

@@ -29,8 +29,10 @@ import java.util.stream.Stream;
 public final class DiskChange {
     private final Vm vm;
     private final VmSpec newSpec;
+
     /** Recently added disks, which the guest may not have used yet. */
     private final List<String> newDiskNames;
+
     private final List<String> unwrittenDiskNames;
     private final List<OrphanedDisks> orphanedDisks;
 
@@ -54,7 +56,8 @@ public final class DiskChange {
         for (var disk : mirroredDisks(vm.spec())) {
             findMirroredDisk(newSpec, disk.name())
                     .ifPresentOrElse(
-                            updatedDisk -> validateModification(disk, updatedDisk), () -> detach(disk));
+                            updatedDisk -> validateModification(disk, updatedDisk),
+                            () -> detach(disk));
         }
         for (var disk : mirroredDisks(newSpec)) {
             if (findMirroredDisk(vm.spec(), disk.name()).isEmpty()) {
@@ -72,7 +75,8 @@ public final class DiskChange {
         return vm.withSpecAndDisks(
                 newSpec,
                 change.upToDateServers.orElse(Set.of()),
-                vm.diskHistory().withNewAndOrphanedDisks(change.newDiskNames, change.orphanedDisks));
+                vm.diskHistory()
+                        .withNewAndOrphanedDisks(change.newDiskNames, change.orphanedDisks));
     }
 
     /** Returns the reason why the disk change is not allowed, or empty if it is valid. */
@@ -81,11 +85,14 @@ public final class DiskChange {
         return change.rejectionReason.or(change::placementConflict);
     }
 
-    public static Vm withInheritedDisks(Vm vm, OrphanedDisks orphaned, Optional<VmName> previousOwnerName) {
+    public static Vm withInheritedDisks(
+            Vm vm, OrphanedDisks orphaned, Optional<VmName> previousOwnerName) {
         return vm.withSpecAndDisks(
                 vm.spec().withDisks(orphaned.disks()),
                 orphaned.upToDateServers(),
-                previousOwnerName.map(previousOwner -> vm.diskHistory().withDisksInheritedFrom(previousOwner, orphaned))
+                previousOwnerName
+                        .map(previousOwner ->
+                                vm.diskHistory().withDisksInheritedFrom(previousOwner, orphaned))
                         .orElseGet(() -> vm.diskHistory().withInheritedDisks(orphaned)));
     }
 
@@ -181,7 +188,8 @@ public final class DiskChange {
         var detachedDisk =
                 orphanedDisks.stream()
                         .filter(orphaned ->
-                                orphaned.detached() && vm.diskHistory().ownsDisksOfEpoch(orphaned.lastEpoch()))
+                                orphaned.detached()
+                                        && vm.diskHistory().ownsDisksOfEpoch(orphaned.lastEpoch()))
                         .filter(orphaned -> orphaned.disks().getFirst().name().equals(disk.name()))
                         .findFirst();
         if (detachedDisk.isEmpty()) {

@@ -6,9 +6,10 @@ import dev.belay.model.WireName;
 
 /**
  * The reason why a server did not accept a VM.
+ *
  * @param reportedByServer true if the server refused or is treated as having refused, for example
- * because a start or sync failed there. Such a server is not asked again for a while. False if the
- * reason is derived from the cluster view at each attempt.
+ *     because a start or sync failed there. Such a server is not asked again for a while. False if
+ *     the reason is derived from the cluster view at each attempt.
  */
 public record PlacementRefusal(
         ServerName server,

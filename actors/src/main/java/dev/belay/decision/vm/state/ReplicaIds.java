@@ -72,7 +72,8 @@ public final class ReplicaIds {
                 && (current(state).equals(expected) || secondary(state).equals(expected));
     }
 
-    public static boolean isHostedBy(ReplicaId replicaId, ServerName server, Incarnation incarnation) {
+    public static boolean isHostedBy(
+            ReplicaId replicaId, ServerName server, Incarnation incarnation) {
         return replicaId.server().equals(server) && replicaId.incarnation().equals(incarnation);
     }
 

@@ -33,6 +33,7 @@ import java.util.stream.Stream;
  * <p>This record and its nested records are stored in Pekko Persistence snapshots, so add new
  * record components only at the end. If a stored VM lacks a new component, it gets the value from
  * {@link #create}.
+ *
  * @param epoch the sequence number of the latest replica
  * @param jobs the long-running jobs that are reading the VM's disks
  */
@@ -66,8 +67,8 @@ public record Vm(
      * What the user has requested for the VM.
      *
      * @param migrationTarget the server to migrate to; cleared when the VM arrives there or stops
-     * @param resizingDisks whether the running replica may still have to enlarge its disks to the sizes
-     *     in {@code spec}
+     * @param resizingDisks whether the running replica may still have to enlarge its disks to the
+     *     sizes in {@code spec}
      */
     @RecordBuilder
     public record Intent(
@@ -90,6 +91,7 @@ public record Vm(
     /**
      * A request to roll the VM's disks back to an earlier state. It takes effect once the VM has
      * stopped.
+     *
      * @param spec names the images from which the mirrored disks are recreated
      * @param start whether the VM starts afterward
      */
@@ -97,6 +99,7 @@ public record Vm(
 
     /**
      * The VM's failures and failovers.
+     *
      * @param failures the number of failures since the last stable run
      * @param failover the failover in progress
      * @param reports the most recent completed failovers, newest last
@@ -112,11 +115,12 @@ public record Vm(
 
     /**
      * The location and history of the VM's disks.
+     *
      * @param upToDateServers the servers with up-to-date copies of the mirrored disks, or the
-     * server with the local disk. Empty if the VM has no such disks or has never run. While the VM
-     * starts, this set stays unchanged until the guest may have written to the disks
+     *     server with the local disk. Empty if the VM has no such disks or has never run. While the
+     *     VM starts, this set stays unchanged until the guest may have written to the disks
      * @param diskHistory records whether the guest has ever run. If it has, the disks must exist on
-     * each up-to-date server
+     *     each up-to-date server
      */
     @RecordBuilder
     public record DiskState(
@@ -160,8 +164,9 @@ public record Vm(
     /**
      * The results of the recent attempts to pair the VM with a secondary or mirror on another
      * server.
+     *
      * @param failures the number of consecutive failed pairings. A lockstep pair must be stable for
-     * a while before the count is reset
+     *     a while before the count is reset
      * @param refusals why each server refused at the last attempt
      */
     public record PairingAttempts(int failures, List<PlacementRefusal> refusals) {
@@ -194,7 +199,8 @@ public record Vm(
                 new FailureHistory(0, 0, Optional.empty(), List.of()),
                 new DiskState(
                         Set.of(),
-                        new DiskHistory(lastEpoch, false).withNewAndOrphanedDisks(List.of(), orphanedDisks)),
+                        new DiskHistory(lastEpoch, false)
+                                .withNewAndOrphanedDisks(List.of(), orphanedDisks)),
                 new PeerState(PairingAttempts.NONE, Optional.empty(), List.of()),
                 Optional.empty());
     }
@@ -366,7 +372,8 @@ public record Vm(
                 allReports.subList(
                         Math.max(0, allReports.size() - MAX_FAILOVER_REPORTS), allReports.size());
         return withFailureHistory(
-                new FailureHistory(consecutiveFailures(), failoverCount(), Optional.empty(), recentReports));
+                new FailureHistory(
+                        consecutiveFailures(), failoverCount(), Optional.empty(), recentReports));
     }
 
     // --- Disks ---

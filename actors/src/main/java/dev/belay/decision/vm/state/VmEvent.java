@@ -162,8 +162,9 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * A pair was abandoned before its sync completed, and the secondary must be terminated.
+     *
      * @param skipGoSolo true if the primary needs no command to continue alone, because it has
-     * already left the pair or is also being terminated
+     *     already left the pair or is also being terminated
      */
     @WireName("PairEnded")
     record PairAborted(
@@ -218,7 +219,8 @@ public sealed interface VmEvent extends JournalEvent {
      * The winner continues without its lockstep peer or mirror, and now has the only up-to-date
      * disks. The loser never runs again (safety.md 5).
      */
-    record SoloGranted(Instant at, ReplicaId winner, ReplicaId loser, @WireName("why") String reason)
+    record SoloGranted(
+            Instant at, ReplicaId winner, ReplicaId loser, @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -277,11 +279,14 @@ public sealed interface VmEvent extends JournalEvent {
     /**
      * The guest has become unusable although its replica is running, for example because a disk is
      * full.
+     *
      * @param description the text that is displayed to users after the VM's name
      */
     @WireName("TroubleBegan")
     record ProblemBegan(
-            Instant at, @WireName("right") ReplicaId replicaId, @WireName("what") String description)
+            Instant at,
+            @WireName("right") ReplicaId replicaId,
+            @WireName("what") String description)
             implements VmEvent {}
 
     /** The guest has recovered. */
@@ -289,7 +294,9 @@ public sealed interface VmEvent extends JournalEvent {
     record ProblemEnded(Instant at, @WireName("right") ReplicaId replicaId) implements VmEvent {}
 
     record BackOffBegan(
-            Instant at, @WireName("last") ReplicaId lastReplicaId, @WireName("pause") Duration delay)
+            Instant at,
+            @WireName("last") ReplicaId lastReplicaId,
+            @WireName("pause") Duration delay)
             implements VmEvent {}
 
     /** The VM has run long enough for its count of consecutive failures to be reset. */

@@ -115,7 +115,8 @@ public final class VmEventHandler {
                     withVm(
                             state,
                             DiskChange.apply(
-                                    DiskChange.withInheritedDisks(vm, orphanedDisks, renamedFrom), vm.spec()));
+                                    DiskChange.withInheritedDisks(vm, orphanedDisks, renamedFrom),
+                                    vm.spec()));
             case VmEvent.SpecChanged(_, var spec) -> withVm(state, DiskChange.apply(vm, spec));
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
                 var updatedVm =
@@ -142,14 +143,18 @@ public final class VmEventHandler {
                             state,
                             vm.withIntent(
                                     vm.intent()
-                                            .withRevert(Optional.of(new Vm.Revert(spec, startAfterRevert)))));
+                                            .withRevert(
+                                                    Optional.of(
+                                                            new Vm.Revert(
+                                                                    spec, startAfterRevert)))));
             case VmEvent.VmReverted _ -> withVm(state, DiskChange.revert(vm));
             case VmEvent.DiskJobBegan(_, var job) ->
                     withVm(
                             state,
                             vm.withJobs(
                                     Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
-            case VmEvent.DiskJobEnded(_, var job) -> retainDiskJobs(state, other -> !other.equals(job));
+            case VmEvent.DiskJobEnded(_, var job) ->
+                    retainDiskJobs(state, other -> !other.equals(job));
             case VmEvent.DiskGrowthBegan _ -> withVm(state, vm.withResizingDisks(true));
             case VmEvent.DiskGrowthEnded _ -> withVm(state, vm.withResizingDisks(false));
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->
@@ -158,7 +163,9 @@ public final class VmEventHandler {
             // Do not mark any disk copy as outdated yet, because the guest may never start
             // (safety.md 20).
             case VmEvent.StartGranted(_, var replicaId) ->
-                    new Starting(vm.withGrantedEpoch(replicaId.epoch()).withProblem(Optional.empty()), replicaId);
+                    new Starting(
+                            vm.withGrantedEpoch(replicaId.epoch()).withProblem(Optional.empty()),
+                            replicaId);
             case VmEvent.VmStarted(_, var replicaId, _) ->
                     new Running(
                             capPairingFailures(
@@ -189,7 +196,8 @@ public final class VmEventHandler {
                             state instanceof Lockstep
                                             || hasEpoch(vm.mirror(), epoch)
                                             || (vm.mirror().isEmpty() && !vm.needsSecondServer())
-                                    ? vm.withConsecutiveFailures(0).withPairingAttempts(0, List.of())
+                                    ? vm.withConsecutiveFailures(0)
+                                            .withPairingAttempts(0, List.of())
                                     : vm.withConsecutiveFailures(0));
             case VmEvent.FailoverBegan(
                             var at,
@@ -213,8 +221,11 @@ public final class VmEventHandler {
                                                 Optional.empty(),
                                                 List.of()));
                 var updatedVm =
-                        recordPossibleWrites(state, requiresFencing, lostReplica).withFailover(failover);
-                yield requiresFencing ? new FailingOver(updatedVm, lostReplica) : withVm(state, updatedVm);
+                        recordPossibleWrites(state, requiresFencing, lostReplica)
+                                .withFailover(failover);
+                yield requiresFencing
+                        ? new FailingOver(updatedVm, lostReplica)
+                        : withVm(state, updatedVm);
             }
             case VmEvent.FailoverAdvanced(_, var steps) ->
                     withVm(
@@ -228,7 +239,9 @@ public final class VmEventHandler {
                     withVm(state, vm.withCompletedFailover(report));
             case VmEvent.VmStopped _ ->
                     new Stopped(
-                            vm.withoutBootOnce().withConsecutiveFailures(0).withPairingAttempts(0, List.of()));
+                            vm.withoutBootOnce()
+                                    .withConsecutiveFailures(0)
+                                    .withPairingAttempts(0, List.of()));
             case VmEvent.VmDeleted(_, var last) ->
                     new Absent(last, DiskChange.orphanedDisksAfterDeletion(vm));
             case VmEvent.PairingTried _,
@@ -264,13 +277,15 @@ public final class VmEventHandler {
     /**
      * Records that the guest may have written to its disks on the fenced server. This is necessary
      * in two cases:
+     *
      * <ul>
-     * <li>The server may have started the VM without confirming the start.
-     * <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
-     * releases, which did not store the location of local disks.
+     *   <li>The server may have started the VM without confirming the start.
+     *   <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
+     *       releases, which did not store the location of local disks.
      * </ul>
      */
-    private static Vm recordPossibleWrites(Present state, boolean requiresFencing, ReplicaId lostReplica) {
+    private static Vm recordPossibleWrites(
+            Present state, boolean requiresFencing, ReplicaId lostReplica) {
         boolean isDiskLocationUncertain =
                 state instanceof Starting
                         || state instanceof Stopping

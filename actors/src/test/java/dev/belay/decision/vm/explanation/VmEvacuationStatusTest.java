@@ -2,7 +2,6 @@ package dev.belay.decision.vm.explanation;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.EPOCH_7;
@@ -12,12 +11,13 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.WEB;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vm;
 import static dev.belay.decision.Samples.vmInFailover;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -89,7 +89,8 @@ class VmEvacuationStatusTest {
                         new VmState.Stopping(stoppedVm, ALPHA_REPLICA, false, false),
                         "shutting down"),
                 Arguments.of(
-                        new VmState.BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)),
+                        new VmState.BackingOff(
+                                vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)),
                         "failed, waiting to retry"),
                 Arguments.of(
                         new VmState.FailingOver(vmInFailover(), ALPHA_REPLICA),
@@ -122,7 +123,8 @@ class VmEvacuationStatusTest {
         return Stream.of(
                 new VmState.Stopped(vm(DesiredState.STOPPED)),
                 new VmState.Running(vm, PRIMARY_ON_BETA),
-                new VmState.Running(vm.withMirror(replicaId(EPOCH_8, GAMMA, INCARNATION_1)), PRIMARY_ON_BETA),
+                new VmState.Running(
+                        vm.withMirror(replicaId(EPOCH_8, GAMMA, INCARNATION_1)), PRIMARY_ON_BETA),
                 new VmState.FailingOver(failingOverFromBeta, PRIMARY_ON_BETA),
                 new VmState.Pairing(vm, PRIMARY_ON_BETA, ALPHA, List.of()),
                 new VmState.Syncing(vm, PRIMARY_ON_BETA, BETA_REPLICA, SyncStage.DISKS, 0),
@@ -148,7 +150,9 @@ class VmEvacuationStatusTest {
                 ServerStateMachineTest.liveServerWith(
                         Map.of(vmZ, reservation, WEB, reservation, vmA, reservation));
 
-        assertThat(evacuationStatuses(liveServer, new VmState.Starting(vmThatShouldRun(), ALPHA_REPLICA)))
+        assertThat(
+                        evacuationStatuses(
+                                liveServer, new VmState.Starting(vmThatShouldRun(), ALPHA_REPLICA)))
                 .containsExactly(
                         new VmEvacuationStatus(vmA, true, "releasing its reserved memory"),
                         new VmEvacuationStatus(WEB, true, "starting up"),

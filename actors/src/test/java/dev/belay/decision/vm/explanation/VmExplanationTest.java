@@ -13,12 +13,12 @@ import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.unreachableServer;
 import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Samples;
@@ -71,7 +71,9 @@ class VmExplanationTest {
                         "Stopped",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new Waiting(vmThatShouldRun(), List.of()), "Waiting", Protection.UNPROTECTED),
+                        new Waiting(vmThatShouldRun(), List.of()),
+                        "Waiting",
+                        Protection.UNPROTECTED),
                 Arguments.of(
                         new VmState.Placing(vmThatShouldRun(), ALPHA, List.of()),
                         "Starting",
@@ -81,7 +83,9 @@ class VmExplanationTest {
                         "Starting",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new Running(vmThatShouldRun(), ALPHA_REPLICA), "Running", Protection.PROTECTED),
+                        new Running(vmThatShouldRun(), ALPHA_REPLICA),
+                        "Running",
+                        Protection.PROTECTED),
                 Arguments.of(
                         new Running(lockstepVm(), ALPHA_REPLICA), "Running", Protection.DEGRADED),
                 Arguments.of(
@@ -110,7 +114,8 @@ class VmExplanationTest {
                         "FailingOver",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new VmState.BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)),
+                        new VmState.BackingOff(
+                                vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)),
                         "BackingOff",
                         Protection.UNPROTECTED));
     }
@@ -141,7 +146,10 @@ class VmExplanationTest {
     })
     void syncShowsRemainingTime(Duration remaining, String expectedText) {
         var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA);
-        var view = BOTH_SERVERS_UP.view().withEstimates(new ProgressEstimates(Map.of(), Map.of(WEB, remaining)));
+        var view =
+                BOTH_SERVERS_UP
+                        .view()
+                        .withEstimates(new ProgressEstimates(Map.of(), Map.of(WEB, remaining)));
 
         assertThat(
                         VmExplanation.of(
@@ -168,16 +176,23 @@ class VmExplanationTest {
         assertThat(
                         explain(
                                 new Stopping(
-                                        vmThatShouldRun().withDesiredState(DesiredState.STOPPED, false),
+                                        vmThatShouldRun()
+                                                .withDesiredState(DesiredState.STOPPED, false),
                                         ALPHA_REPLICA,
                                         false,
                                         false),
                                 BOTH_SERVERS_UP))
                 .contains("belay vm stop web --kill");
 
-        assertThat(explain(new Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, false), BOTH_SERVERS_UP))
+        assertThat(
+                        explain(
+                                new Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, false),
+                                BOTH_SERVERS_UP))
                 .contains(forcedRebootCommand);
-        assertThat(explain(new Stopping(vmThatShouldRun(), ALPHA_REPLICA, true, false), BOTH_SERVERS_UP))
+        assertThat(
+                        explain(
+                                new Stopping(vmThatShouldRun(), ALPHA_REPLICA, true, false),
+                                BOTH_SERVERS_UP))
                 .doesNotContain(forcedRebootCommand);
     }
 
@@ -191,13 +206,17 @@ class VmExplanationTest {
 
     @Test
     void predictsNoRestartForStoppedOrDeletedVm() {
-        assertThat(explain(new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA), BOTH_SERVERS_UP))
+        assertThat(
+                        explain(
+                                new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA),
+                                BOTH_SERVERS_UP))
                 .contains("will not restart", "marked as stopped")
                 .doesNotContain("another server");
         assertThat(
                         explain(
                                 new FailingOver(
-                                        vmThatShouldRun().withDesiredState(DesiredState.STOPPED, true),
+                                        vmThatShouldRun()
+                                                .withDesiredState(DesiredState.STOPPED, true),
                                         ALPHA_REPLICA),
                                 BOTH_SERVERS_UP))
                 .contains("will be deleted");
@@ -208,7 +227,9 @@ class VmExplanationTest {
         var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA);
         var beta = upServer(BETA, INCARNATION_1, 4096);
         for (var alpha :
-                List.of(unreachableServer(ALPHA, INCARNATION_2, false), upServer(ALPHA, Samples.INCARNATION_3, 4096))) {
+                List.of(
+                        unreachableServer(ALPHA, INCARNATION_2, false),
+                        upServer(ALPHA, Samples.INCARNATION_3, 4096))) {
             for (var state :
                     List.of(
                             new Running(vmThatShouldRun(), ALPHA_REPLICA),
@@ -221,7 +242,8 @@ class VmExplanationTest {
                 assertThat(VmExplanation.isStatusStale(state, context.view())).isTrue();
                 assertThat(
                                 VmExplanation.isStatusStale(
-                                        state, context(upServer(ALPHA, INCARNATION_2, 4096), beta).view()))
+                                        state,
+                                        context(upServer(ALPHA, INCARNATION_2, 4096), beta).view()))
                         .isFalse();
             }
         }
@@ -230,7 +252,9 @@ class VmExplanationTest {
     @Test
     void explainsWhetherVmOnUnreachableServerWillFailOver() {
         var alphaUnreachable =
-                context(unreachableServer(ALPHA, INCARNATION_2, false), upServer(BETA, INCARNATION_1, 4096));
+                context(
+                        unreachableServer(ALPHA, INCARNATION_2, false),
+                        upServer(BETA, INCARNATION_1, 4096));
         var disarmedView =
                 new ClusterView(
                         alphaUnreachable.view().servers(), Optional.of(DISARM_PERIOD), List.of());
@@ -251,7 +275,8 @@ class VmExplanationTest {
         var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
         for (var unreachableVoters : List.of(List.<ServerName>of(), List.of(witness))) {
             var view =
-                    BOTH_SERVERS_UP.view()
+                    BOTH_SERVERS_UP
+                            .view()
                             .withQuorum(
                                     new QuorumStatus(
                                             List.of(ALPHA, BETA, witness), unreachableVoters));
@@ -304,7 +329,10 @@ class VmExplanationTest {
                 Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE)
                         .withGrantedEpoch(EPOCH_7);
 
-        assertThat(explain(new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA), BOTH_SERVERS_UP))
+        assertThat(
+                        explain(
+                                new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA),
+                                BOTH_SERVERS_UP))
                 .contains("local disk pins");
     }
 

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -10,13 +9,14 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
-import static dev.belay.decision.Samples.MIRROR_ADDRESS;
-import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.MIGRATION_ADDRESS;
+import static dev.belay.decision.Samples.MIRROR_ADDRESS;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -50,7 +50,10 @@ import org.junit.jupiter.api.Test;
 class BorrowedDisksTest {
     private static final Running MIRRORED =
             new Running(
-                    vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    vmWithMirroredDisk()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
     private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO");
     private static final VmInput TICK = new VmInput.Tick();
@@ -99,7 +102,8 @@ class BorrowedDisksTest {
         assertThat(decision.actions()).containsExactly(BORROW_DISKS);
         assertThat(outdated.guards())
                 .containsExactly(
-                        new JournalGuard.Grants(ALPHA, INCARNATION_2), new JournalGuard.Grants(BETA, INCARNATION_1));
+                        new JournalGuard.Grants(ALPHA, INCARNATION_2),
+                        new JournalGuard.Grants(BETA, INCARNATION_1));
         assertThat(borrowingDisksState().vm().upToDateServers()).containsExactly(BETA);
         assertThat(VmPendingActions.pendingActions(borrowingDisksState())).contains(BORROW_DISKS);
         assertThat(VmExplanation.of(borrowingDisksState(), BOTH_SERVERS_UP.view()))
@@ -165,18 +169,21 @@ class BorrowedDisksTest {
         assertThat(running.vm().diskLender()).contains(BETA_REPLICA);
         assertThat(running.vm().terminatingReplicas()).isEmpty();
         assertIgnored(running, BOTH_SERVERS_UP, TICK);
-        assertThat(stateAfter(running, new VmInput.BackOffElapsed(EPOCH_8))).isInstanceOf(Syncing.class);
+        assertThat(stateAfter(running, new VmInput.BackOffElapsed(EPOCH_8)))
+                .isInstanceOf(Syncing.class);
     }
 
     @Test
     void keepsBorrowingDisksWhileMirrorServerHasNoCapacity() {
-        var betaFull = context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 512));
+        var betaFull =
+                context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 512));
         var waiting = (Running) stateAfter(borrowingDisksState(), betaFull, TICK);
         assertThat(waiting.vm().diskLender()).contains(BETA_REPLICA);
         assertThat(VmExplanation.of(waiting, betaFull.view())).contains("beta: only 512 MiB");
         assertIgnored(waiting, betaFull, TICK);
         assertThat(stateAfter(waiting, TICK)).isInstanceOf(Syncing.class);
-        assertThat(stateAfter(borrowingDisksState(), EVACUATING_BETA, TICK)).isInstanceOf(Running.class);
+        assertThat(stateAfter(borrowingDisksState(), EVACUATING_BETA, TICK))
+                .isInstanceOf(Running.class);
     }
 
     @Test
@@ -213,7 +220,8 @@ class BorrowedDisksTest {
     /** Once its state has been transferred, the guest never resumes on the source. */
     @Test
     void restartsWhenTransferredGuestCannotResumeOnTarget() {
-        assertThat(stateAfter(borrowingDisksState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        assertThat(stateAfter(borrowingDisksState(), GUEST_TRANSFERRED))
+                .isInstanceOf(Stopping.class);
         assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED))
                 .isInstanceOf(Stopping.class);
         var beta = upServer(BETA, INCARNATION_1, 4096);
@@ -238,13 +246,16 @@ class BorrowedDisksTest {
                 GUEST_TRANSFERRED);
     }
 
-    private static final VmDecisionContext ONLY_ALPHA_UP = context(upServer(ALPHA, INCARNATION_2, 8192));
+    private static final VmDecisionContext ONLY_ALPHA_UP =
+            context(upServer(ALPHA, INCARNATION_2, 8192));
 
     @Test
     void allowsProtectionLevelChangeWhileBorrowingDisks() {
         for (var level : List.of(ProtectionLevel.COMPONENT, ProtectionLevel.SYSTEM)) {
             var changed =
-                    (Running) stateAfter(borrowingDisksState(), new VmInput.SetProtectionLevel(level));
+                    (Running)
+                            stateAfter(
+                                    borrowingDisksState(), new VmInput.SetProtectionLevel(level));
             assertThat(changed.vm().diskLender()).contains(BETA_REPLICA);
             assertThat(stateAfter(changed, TICK)).isInstanceOf(Syncing.class);
         }

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -12,6 +11,7 @@ import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -48,7 +48,9 @@ class DiskJobsTest {
                     ALPHA_REPLICA);
     private static final VmState.Present LOCKSTEP =
             new VmState.Lockstep(
-                    Samples.lockstepVm().withGrantedEpoch(Samples.EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
+                    Samples.lockstepVm()
+                            .withGrantedEpoch(Samples.EPOCH_8)
+                            .withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
 
@@ -97,7 +99,8 @@ class DiskJobsTest {
                 MIRRORED,
                 BOTH_SERVERS_UP,
                 new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
-        assertChangeWaitsForJob("disk resize", withResizeInProgress(MIRRORED), BOTH_SERVERS_UP, TICK);
+        assertChangeWaitsForJob(
+                "disk resize", withResizeInProgress(MIRRORED), BOTH_SERVERS_UP, TICK);
         assertChangeWaitsForJob("shutdown", MIRRORED, BOTH_SERVERS_UP, GRACEFUL_STOP);
         assertChangeWaitsForJob("migration", LOCKSTEP, EVACUATING_BETA, TICK);
         assertChangeWaitsForJob(
@@ -105,14 +108,21 @@ class DiskJobsTest {
                 LOCKSTEP,
                 BOTH_SERVERS_UP,
                 new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
-        assertChangeWaitsForJob("disk resize", withResizeInProgress(LOCKSTEP), BOTH_SERVERS_UP, TICK);
+        assertChangeWaitsForJob(
+                "disk resize", withResizeInProgress(LOCKSTEP), BOTH_SERVERS_UP, TICK);
         assertChangeWaitsForJob("shutdown", LOCKSTEP, BOTH_SERVERS_UP, GRACEFUL_STOP);
     }
 
     @Test
     void forcedStopDoesNotWaitForJob() {
         for (var state : List.of(MIRRORED, LOCKSTEP)) {
-            var killed = stateAfter(state, BOTH_SERVERS_UP, BEGIN_JOB, GRACEFUL_STOP, new VmInput.Stop(true));
+            var killed =
+                    stateAfter(
+                            state,
+                            BOTH_SERVERS_UP,
+                            BEGIN_JOB,
+                            GRACEFUL_STOP,
+                            new VmInput.Stop(true));
             assertThat(killed).isInstanceOf(VmState.Stopping.class);
             assertThat(killed.vm().jobs()).isEmpty();
         }
@@ -141,7 +151,8 @@ class DiskJobsTest {
                 new Component(Component.Kind.MEMORY, "dimm0", Component.Health.FAILED, "errors");
         var context =
                 Samples.context(
-                        Samples.upServer(ALPHA, INCARNATION_2, 8192).withComponents(List.of(failedMemory)),
+                        Samples.upServer(ALPHA, INCARNATION_2, 8192)
+                                .withComponents(List.of(failedMemory)),
                         Samples.upServer(BETA, INCARNATION_1, 4096));
         assertThat(stateAfter(MIRRORED, context, BEGIN_JOB, TICK))
                 .isInstanceOf(VmState.Pairing.class);
@@ -160,7 +171,8 @@ class DiskJobsTest {
 
     @Test
     void createsMirrorWhileMigrationWaitsForJob() {
-        var beginJob = new VmInput.BeginDiskJob(new DiskJob(DiskJob.Kind.BACKUP, ALPHA_REPLICA, NOW));
+        var beginJob =
+                new VmInput.BeginDiskJob(new DiskJob(DiskJob.Kind.BACKUP, ALPHA_REPLICA, NOW));
         var syncing =
                 stateAfter(
                         new VmState.Running(Samples.vmWithMirroredDisk(), ALPHA_REPLICA),

@@ -6,8 +6,8 @@ import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.EPOCH_8;
-import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -42,7 +42,8 @@ class MirrorTerminationTest {
     private static final VmInput SERVER_LOST =
             new VmInput.ServerLost(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), List.of());
     private static final VmInput FENCE_PROVED =
-            new VmInput.FenceProved(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), LEASE_EXPIRY_PROOF);
+            new VmInput.FenceProved(
+                    ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), LEASE_EXPIRY_PROOF);
     private static final VmInput MIRROR_TERMINATED =
             new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "as requested");
 
@@ -59,7 +60,8 @@ class MirrorTerminationTest {
 
     @Test
     void repeatsStopUntilMirrorTerminates() {
-        assertThat(assertAccepted(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST).actions()).contains(KILL_MIRROR);
+        assertThat(assertAccepted(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST).actions())
+                .contains(KILL_MIRROR);
         var failingOver = stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST);
         assertThat(failingOver).isInstanceOf(FailingOver.class);
         assertThat(VmPendingActions.pendingActions(failingOver)).contains(KILL_MIRROR);
@@ -74,7 +76,10 @@ class MirrorTerminationTest {
     @Test
     void keepsStoppingMirrorAfterServerIsFenced() {
         var fenced =
-                stateAfter(stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST), ONLY_BETA_UP, FENCE_PROVED);
+                stateAfter(
+                        stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST),
+                        ONLY_BETA_UP,
+                        FENCE_PROVED);
         assertThat(fenced.vm().mirror()).isEmpty();
         assertThat(fenced.vm().terminatingReplicas()).containsExactly(BETA_REPLICA);
         assertThat(fenced.vm().upToDateServers()).containsExactly(ALPHA, BETA);

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -12,9 +11,10 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
-import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
@@ -63,13 +63,21 @@ class PairInputsTest {
     /** A VM with a disk mirror on beta but no secondary yet. */
     private static final Running MIRRORED =
             new Running(
-                    lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    lockstepVm()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
 
     private static final Pairing PAIRING =
             new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
-            new Syncing(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+            new Syncing(
+                    lockstepVm().withGrantedEpoch(EPOCH_8),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA,
+                    SyncStage.DISKS,
+                    0);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
                     lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
@@ -77,7 +85,8 @@ class PairInputsTest {
                     BETA_REPLICA);
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
     private static final ReplicaId STALE_REPLICA_ID = replicaId(EPOCH_6, ALPHA, INCARNATION_2);
-    private static final ReplicaId NEXT_REPLICA_ID = replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2);
+    private static final ReplicaId NEXT_REPLICA_ID =
+            replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2);
     private static final FencingProof POWER_OFF_PROOF =
             new FencingProof(FencingProof.Kind.AGENT, "off", NOW);
 
@@ -115,7 +124,8 @@ class PairInputsTest {
         return new VmDecisionContext(
                 NOW,
                 "witness",
-                new ClusterView(BOTH_SERVERS_UP.view().servers(), Optional.empty(), List.of(claim)));
+                new ClusterView(
+                        BOTH_SERVERS_UP.view().servers(), Optional.empty(), List.of(claim)));
     }
 
     @Nested
@@ -135,7 +145,10 @@ class PairInputsTest {
         @Test
         void listsRefusalsOfOtherServersSortedByName() {
             var allFull =
-                    context(upServer(GAMMA, INCARNATION_1, 1), upServer(BETA, INCARNATION_1, 1), upServer(ALPHA, INCARNATION_2, 1));
+                    context(
+                            upServer(GAMMA, INCARNATION_1, 1),
+                            upServer(BETA, INCARNATION_1, 1),
+                            upServer(ALPHA, INCARNATION_2, 1));
 
             assertThat(assertAccepted(MIRRORED, allFull, new VmInput.Tick()).events())
                     .singleElement()
@@ -169,7 +182,10 @@ class PairInputsTest {
             var syncing =
                     applyEvents(
                             pairing,
-                            assertAccepted(pairing, new VmInput.Reserved(GAMMA, INCARNATION_1, EPOCH_8)).events());
+                            assertAccepted(
+                                            pairing,
+                                            new VmInput.Reserved(GAMMA, INCARNATION_1, EPOCH_8))
+                                    .events());
             var decision =
                     assertAccepted(
                             syncing, new VmInput.SyncFailed(ALPHA_REPLICA, secondary, "no image"));
@@ -191,17 +207,25 @@ class PairInputsTest {
                                     .actions())
                     .containsExactly(
                             new VmAction.StartReplica(
-                                    replicaId(EPOCH_8, ALPHA, INCARNATION_2), LOCKSTEP_SPEC, DiskHistory.HAS_RUN),
+                                    replicaId(EPOCH_8, ALPHA, INCARNATION_2),
+                                    LOCKSTEP_SPEC,
+                                    DiskHistory.HAS_RUN),
                             new VmAction.Release(BETA, EPOCH_8));
         }
 
         @Test
         void keepsSecondaryReservationWhenVmStabilizes() {
-            var pairing = new Pairing(lockstepVm().withConsecutiveFailures(1), ALPHA_REPLICA, BETA, List.of());
+            var pairing =
+                    new Pairing(
+                            lockstepVm().withConsecutiveFailures(1),
+                            ALPHA_REPLICA,
+                            BETA,
+                            List.of());
 
             assertThat(assertAccepted(pairing, new VmInput.Stabilized(EPOCH_7)))
                     .isEqualTo(
-                            Samples.accepted(List.of(new VmEvent.VmStabilized(NOW, EPOCH_7)), List.of()));
+                            Samples.accepted(
+                                    List.of(new VmEvent.VmStabilized(NOW, EPOCH_7)), List.of()));
         }
 
         @Test
@@ -284,7 +308,8 @@ class PairInputsTest {
 
         @Test
         void schedulesFailureCountResetAfterEarlierPairFailed() {
-            var scheduleReset = new VmAction.ScheduleFailureCountReset(Duration.ofSeconds(60), EPOCH_8);
+            var scheduleReset =
+                    new VmAction.ScheduleFailureCountReset(Duration.ofSeconds(60), EPOCH_8);
             var newPair =
                     new Lockstep(
                             LOCKSTEP.vm().withPairingAttempts(1, List.of()),
@@ -295,8 +320,7 @@ class PairInputsTest {
             assertThat(assertAccepted(newPair, new VmInput.Stabilized(EPOCH_8)).events())
                     .containsExactly(new VmEvent.VmStabilized(NOW, EPOCH_8));
             assertIgnored(newPair, new VmInput.Stabilized(EPOCH_7));
-            assertThat(VmPendingActions.pendingActions(LOCKSTEP))
-                    .doesNotContain(scheduleReset);
+            assertThat(VmPendingActions.pendingActions(LOCKSTEP)).doesNotContain(scheduleReset);
             assertIgnored(LOCKSTEP, new VmInput.Stabilized(EPOCH_8));
         }
     }
@@ -336,7 +360,8 @@ class PairInputsTest {
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
             assertThat(assertAccepted(LOCKSTEP, ONLY_BETA_UP, stop).actions())
                     .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
-            var bothDown = context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
+            var bothDown =
+                    context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
             assertThat(assertAccepted(LOCKSTEP, bothDown, stop))
                     .isEqualTo(
                             Samples.accepted(
@@ -348,10 +373,12 @@ class PairInputsTest {
 
         @Test
         void checksPrimaryIncarnationWhenBothServersAreLost() {
-            var bothDown = context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
+            var bothDown =
+                    context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
 
             assertThat(assertAccepted(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA)).actions())
-                    .containsExactly(KILL_SECONDARY, new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
+                    .containsExactly(
+                            KILL_SECONDARY, new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
         }
     }
 
@@ -363,7 +390,8 @@ class PairInputsTest {
     class LoserTermination {
         private final VmState unpaired =
                 new Running(
-                        lockstepVm().withGrantedEpoch(EPOCH_8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
+                        lockstepVm().withGrantedEpoch(EPOCH_8).withTerminatingReplica(BETA_REPLICA),
+                        ALPHA_REPLICA);
         private final VmEvent loserEnded = new VmEvent.LoserEnded(NOW, BETA_REPLICA, "ServerLost");
 
         @Test
@@ -383,11 +411,13 @@ class PairInputsTest {
                             new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA),
                             new Stopping(vm, ALPHA_REPLICA, false, false))) {
                 assertIgnored(state, serverLost(BETA_REPLICA));
-                assertIgnored(state, new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF));
+                assertIgnored(
+                        state, new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF));
                 assertThat(
                                 assertAccepted(
                                                 state,
-                                                new VmInput.FenceProved(BETA, INCARNATION_1, POWER_OFF_PROOF))
+                                                new VmInput.FenceProved(
+                                                        BETA, INCARNATION_1, POWER_OFF_PROOF))
                                         .events())
                         .hasOnlyElementsOfType(VmEvent.LoserEnded.class);
             }

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -11,10 +10,11 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.replicaId;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -61,7 +61,8 @@ class VmChangesTest {
             new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
 
     /** A stopped VM whose root disk is up to date on alpha. */
-    private static final Vm STOPPED_VM = vmWithMirroredDisk().withDesiredState(DesiredState.STOPPED, false);
+    private static final Vm STOPPED_VM =
+            vmWithMirroredDisk().withDesiredState(DesiredState.STOPPED, false);
 
     private static final VmState STOPPED = new Stopped(STOPPED_VM);
 
@@ -122,7 +123,9 @@ class VmChangesTest {
                                             .isEqualTo(
                                                     List.of(
                                                             new VmAction.Reserve(
-                                                                    ALPHA, EPOCH_8, 2 * MEMORY_MIB))));
+                                                                    ALPHA,
+                                                                    EPOCH_8,
+                                                                    2 * MEMORY_MIB))));
             assertThat(((Present) changed).vm().spec()).isEqualTo(requestedSpec);
         }
 
@@ -271,18 +274,24 @@ class VmChangesTest {
             assertThat(
                             rejectionMessage(
                                     running,
-                                    new VmInput.ChangeSpec(specWithCpusMemoryPriority(2, 2 * MEMORY_MIB, 5))))
+                                    new VmInput.ChangeSpec(
+                                            specWithCpusMemoryPriority(2, 2 * MEMORY_MIB, 5))))
                     .contains("memory, CPUs", "belay vm stop web");
         }
 
         @Test
         void priorityChangesImmediately() {
-            assertThat(decide(running, new VmInput.ChangeSpec(specWithCpusMemoryPriority(1, MEMORY_MIB, 5))))
+            assertThat(
+                            decide(
+                                    running,
+                                    new VmInput.ChangeSpec(
+                                            specWithCpusMemoryPriority(1, MEMORY_MIB, 5))))
                     .isEqualTo(
                             accepted(
                                     List.of(
                                             new VmEvent.SpecChanged(
-                                                    NOW, specWithCpusMemoryPriority(1, MEMORY_MIB, 5))),
+                                                    NOW,
+                                                    specWithCpusMemoryPriority(1, MEMORY_MIB, 5))),
                                     List.of()));
         }
 
@@ -330,7 +339,11 @@ class VmChangesTest {
             var pair = new VmState.Lockstep(vmWithMirroredDisk(), ALPHA_REPLICA, BETA_REPLICA);
             var migrating =
                     new VmState.Syncing(
-                            vmWithMirroredDisk(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 5);
+                            vmWithMirroredDisk(),
+                            ALPHA_REPLICA,
+                            BETA_REPLICA,
+                            SyncStage.MIGRATION,
+                            5);
 
             assertThat(
                             rejectionMessage(
@@ -372,7 +385,11 @@ class VmChangesTest {
         @Test
         void waitingVmRetriesPlacementAfterChange() {
             var waiting = new Waiting(vmWithMirroredDisk(), List.of());
-            assertThat(decide(waiting, new VmInput.ChangeSpec(specWithCpusMemoryPriority(1, MEMORY_MIB / 2, 0))))
+            assertThat(
+                            decide(
+                                    waiting,
+                                    new VmInput.ChangeSpec(
+                                            specWithCpusMemoryPriority(1, MEMORY_MIB / 2, 0))))
                     .isInstanceOfSatisfying(
                             Accepted.class,
                             change ->
@@ -380,7 +397,9 @@ class VmChangesTest {
                                             .isEqualTo(
                                                     List.of(
                                                             new VmAction.Reserve(
-                                                                    ALPHA, EPOCH_8, MEMORY_MIB / 2))));
+                                                                    ALPHA,
+                                                                    EPOCH_8,
+                                                                    MEMORY_MIB / 2))));
         }
     }
 
@@ -431,7 +450,10 @@ class VmChangesTest {
             assertThat(rejectionMessage(deletedAgain, createWithOrphanedDisks(deletedAgain)))
                     .contains("e8 (root on alpha)", "e7 (root");
             var vm =
-                    ((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain, EPOCH_7)))
+                    ((Stopped)
+                                    stateAfter(
+                                            deletedAgain,
+                                            createWithOrphanedDisks(deletedAgain, EPOCH_7)))
                             .vm();
             assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_7)).isTrue();
             assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_8)).isFalse();
@@ -448,7 +470,8 @@ class VmChangesTest {
                     new VmInput.AvailableDisks(
                             new VmName("old"), ((Absent) deleted).orphanedDisks());
             var create =
-                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), availableDisks);
+                    new VmInput.CreateWithDisks(
+                            MIRROR_SPEC, false, Optional.empty(), availableDisks);
             var vm = ((Stopped) stateAfter(new Absent(Epoch.NONE), create)).vm();
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
@@ -467,7 +490,8 @@ class VmChangesTest {
                     new VmInput.AvailableDisks(
                             new VmName("old"), ((Absent) deleted).orphanedDisks());
             var create =
-                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), availableDisks);
+                    new VmInput.CreateWithDisks(
+                            MIRROR_SPEC, false, Optional.empty(), availableDisks);
             var inheritingVm = stateAfter(new Absent(Epoch.NONE), create);
             assertThat(
                             ((Absent) stateAfter(inheritingVm, new VmInput.Delete(false)))
@@ -483,7 +507,11 @@ class VmChangesTest {
                                     new VmEvent.StartFailed(NOW, replicaId, "", true),
                                     new VmEvent.VmStopped(NOW)));
             var deletedAgain = stateAfter(failed, new VmInput.Delete(false));
-            assertThat(((Absent) deletedAgain).orphanedDisks().getFirst().includesEpoch(new Epoch(1)))
+            assertThat(
+                            ((Absent) deletedAgain)
+                                    .orphanedDisks()
+                                    .getFirst()
+                                    .includesEpoch(new Epoch(1)))
                     .isTrue();
             assertThat(
                             ((Stopped)
@@ -497,7 +525,10 @@ class VmChangesTest {
 
         @Test
         void rejectsInheritanceWithoutOrphanedDisks() {
-            assertThat(rejectionMessage(new Absent(EPOCH_7), createWithOrphanedDisks(new Absent(EPOCH_7))))
+            assertThat(
+                            rejectionMessage(
+                                    new Absent(EPOCH_7),
+                                    createWithOrphanedDisks(new Absent(EPOCH_7))))
                     .contains("No orphaned disks", "'web'");
         }
     }

@@ -11,19 +11,19 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
-import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vm;
 import static dev.belay.decision.Samples.vmInFailover;
+import static dev.belay.decision.Samples.vmThatShouldRun;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -70,7 +70,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class VmDampingTest {
     private static final FailingOver FAILING_OVER = new FailingOver(vmInFailover(), ALPHA_REPLICA);
-    private static final VmInput FENCE_PROVED = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
+    private static final VmInput FENCE_PROVED =
+            new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
@@ -166,7 +167,10 @@ class VmDampingTest {
 
         @Test
         void existingVmKeepsRunningAndRestartsInPlace() {
-            var running = new Running(vmThatShouldRun(), new ReplicaId(SPEC.name(), EPOCH_7, BETA, INCARNATION_1));
+            var running =
+                    new Running(
+                            vmThatShouldRun(),
+                            new ReplicaId(SPEC.name(), EPOCH_7, BETA, INCARNATION_1));
             var context = context(QUARANTINED_BETA, downServer(ALPHA, INCARNATION_2));
 
             assertThat(stateAfter(running, context, new VmInput.Tick())).isEqualTo(running);
@@ -186,7 +190,9 @@ class VmDampingTest {
     class WhenFailoverIsDisarmed {
         @Test
         void vmOfFailedServerWaitsUntilRearmed() {
-            var context = disarmedContext(downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
+            var context =
+                    disarmedContext(
+                            downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
             var state = stateAfter(FAILING_OVER, context, FENCE_PROVED);
 
             assertThat(state).isInstanceOf(Waiting.class);
@@ -211,7 +217,11 @@ class VmDampingTest {
         void crashedVmRestartsInPlace() {
             var died = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.DIED, "signal 9");
 
-            assertThat(stateAfter(new Running(vmThatShouldRun(), ALPHA_REPLICA), FAILOVER_DISARMED, died))
+            assertThat(
+                            stateAfter(
+                                    new Running(vmThatShouldRun(), ALPHA_REPLICA),
+                                    FAILOVER_DISARMED,
+                                    died))
                     .isInstanceOf(Starting.class);
         }
 
@@ -219,11 +229,17 @@ class VmDampingTest {
         void repeatedlyFailingVmIsNotRelocated() {
             var backingOff =
                     new BackingOff(
-                            vmInFailover().withConsecutiveFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
+                            vmInFailover().withConsecutiveFailures(4),
+                            ALPHA_REPLICA,
+                            Duration.ofSeconds(1));
 
             assertThat(stateAfter(backingOff, BOTH_SERVERS_UP, new VmInput.BackOffElapsed(EPOCH_7)))
                     .isInstanceOf(Placing.class);
-            assertThat(stateAfter(backingOff, FAILOVER_DISARMED, new VmInput.BackOffElapsed(EPOCH_7)))
+            assertThat(
+                            stateAfter(
+                                    backingOff,
+                                    FAILOVER_DISARMED,
+                                    new VmInput.BackOffElapsed(EPOCH_7)))
                     .isInstanceOfSatisfying(
                             Starting.class,
                             starting -> assertThat(starting.replicaId().server()).isEqualTo(ALPHA));
@@ -231,7 +247,9 @@ class VmDampingTest {
 
         @Test
         void manualStartMayUseAnyServer() {
-            var context = disarmedContext(downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
+            var context =
+                    disarmedContext(
+                            downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
 
             assertThat(
                             stateAfter(
@@ -319,9 +337,13 @@ class VmDampingTest {
             for (var name : lowPriorityFirst ? List.of("low", "high") : List.of("high", "low")) {
                 vms.put(name, runningOnAlpha(name, name.equals("high") ? 2 : 1));
             }
-            for (var input : List.of(new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()), FENCE_PROVED)) {
+            for (var input :
+                    List.of(
+                            new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()),
+                            FENCE_PROVED)) {
                 vms.replaceAll((_, vm) ->
-                        stateAfter(vm, contextWithFreeMiBOnBeta(3192, claims(vms.values())), input));
+                        stateAfter(
+                                vm, contextWithFreeMiBOnBeta(3192, claims(vms.values())), input));
             }
 
             assertThat(vms.get("high")).isInstanceOf(Placing.class);
@@ -358,7 +380,8 @@ class VmDampingTest {
             assertThat(
                             stateAfter(
                                     waiting,
-                                    contextWithFreeMiBOnBeta(4096 + MEMORY_MIB, memoryClaim("db", 10, 4096)),
+                                    contextWithFreeMiBOnBeta(
+                                            4096 + MEMORY_MIB, memoryClaim("db", 10, 4096)),
                                     backOffElapsed))
                     .isInstanceOf(Placing.class);
         }
@@ -385,7 +408,11 @@ class VmDampingTest {
                             memoryClaim("equal", 0, 4096),
                             memoryClaim("refused-there", 10, 4096, BETA),
                             memoryClaim("too-big", 10, 4097))) {
-                assertThat(stateAfter(waiting, contextWithFreeMiBOnBeta(4096, claim), backOffElapsed))
+                assertThat(
+                                stateAfter(
+                                        waiting,
+                                        contextWithFreeMiBOnBeta(4096, claim),
+                                        backOffElapsed))
                         .as("%s", claim)
                         .isInstanceOf(Placing.class);
             }
@@ -394,7 +421,9 @@ class VmDampingTest {
         @Test
         void stopsYieldingAfterTimeout() {
             assertThat(VmPendingActions.pendingActions(waiting))
-                    .contains(new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, EPOCH_7));
+                    .contains(
+                            new VmAction.SchedulePriorityTimeout(
+                                    VmPriority.YIELD_TIMEOUT, EPOCH_7));
             assertThat(
                             stateAfter(
                                     waiting,
@@ -417,7 +446,8 @@ class VmDampingTest {
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB));
             assertThat(
                             VmPriority.memoryClaim(
-                                    new Running(vmThatShouldRun(), ALPHA_REPLICA), Optional.empty()))
+                                    new Running(vmThatShouldRun(), ALPHA_REPLICA),
+                                    Optional.empty()))
                     .isEmpty();
             assertThat(
                             VmPriority.memoryClaim(
@@ -440,7 +470,8 @@ class VmDampingTest {
                             new VmState.Lockstep(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
                             new VmState.GoingSolo(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
                             new VmState.Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, false),
-                            new BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)))) {
+                            new BackingOff(
+                                    vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)))) {
                 assertThat(VmPriority.memoryClaim(state, Optional.empty()))
                         .as("%s", state)
                         .isEmpty();
@@ -454,7 +485,9 @@ class VmDampingTest {
                             new PlacementRefusal(BETA, "full", true),
                             new PlacementRefusal(ALPHA, "unreachable", false));
 
-            assertThat(VmPriority.memoryClaim(new Waiting(vmThatShouldRun(), refusals), Optional.empty()))
+            assertThat(
+                            VmPriority.memoryClaim(
+                                    new Waiting(vmThatShouldRun(), refusals), Optional.empty()))
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB, BETA));
             assertThat(
                             VmPriority.memoryClaim(

@@ -47,7 +47,9 @@ public final class VmDecisionInvariants {
                             .as("%s is on a server with up-to-date disks: %s", replicaId, upToDate)
                             .isTrue();
                     assertThat(activeReplicaId)
-                            .as("no other replica may be active when %s is permitted to run", replicaId)
+                            .as(
+                                    "no other replica may be active when %s is permitted to run",
+                                    replicaId)
                             .isEmpty();
                     assertThat(replicaId.epoch())
                             .as("the epoch increases by one")
@@ -93,7 +95,8 @@ public final class VmDecisionInvariants {
                                     proved -> {
                                         assertThat(proved.server()).isEqualTo(replicaId.server());
                                         assertThat(
-                                                        replicaId.incarnation()
+                                                        replicaId
+                                                                .incarnation()
                                                                 .isAfter(proved.incarnation()))
                                                 .isFalse();
                                     });
@@ -198,7 +201,8 @@ public final class VmDecisionInvariants {
                             .contains(replicaId);
                     assertThat(
                                     stateBeforeEvent instanceof VmState.FailingOver
-                                            ? input.equals(new VmInput.DeadlineExtensionExpired(replicaId))
+                                            ? input.equals(
+                                                    new VmInput.DeadlineExtensionExpired(replicaId))
                                             : isTerminationReport(input, replicaId)
                                                     || reportsNewerReplica(input, replicaId)
                                                     || input instanceof VmInput.ServerLost
@@ -209,7 +213,10 @@ public final class VmDecisionInvariants {
                 case VmEvent.VmReverted _ -> {
                     assertThat(activeReplicaId).isEmpty();
                     assertThat(upToDateServers(state)).isEmpty();
-                    assertThat(VmStateMachine.vm(state).diskHistory().ownsDisksOfEpoch(epochBeforeEvent))
+                    assertThat(
+                                    VmStateMachine.vm(state)
+                                            .diskHistory()
+                                            .ownsDisksOfEpoch(epochBeforeEvent))
                             .as("a reverted VM must not own an old disk copy")
                             .isFalse();
                 }
@@ -259,7 +266,10 @@ public final class VmDecisionInvariants {
                 case VmAction.StartReplica(var replicaId, _, _) ->
                         assertThat(grantedReplicaId).contains(replicaId);
                 case VmAction.StopReplica(var replicaId, _) ->
-                        assertThat(replicaId.epoch().isAfter(VmStateMachine.lastEpoch(initialState)))
+                        assertThat(
+                                        replicaId
+                                                .epoch()
+                                                .isAfter(VmStateMachine.lastEpoch(initialState)))
                                 .isFalse();
                 case VmAction.GoSolo(var winner, var loser) -> {
                     assertThat(activeReplicaId).as("%s", action).contains(winner);
@@ -299,8 +309,7 @@ public final class VmDecisionInvariants {
     /**
      * Asserts that a disk copy no longer counts as up to date if it may have missed a guest write.
      */
-    private static void assertOtherCopiesOutdated(
-            VmState after, VmState before, ReplicaId writer) {
+    private static void assertOtherCopiesOutdated(VmState after, VmState before, ReplicaId writer) {
         if (VmStateMachine.vm(after).spec().isMirrored()) {
             var expected =
                     Stream.concat(

@@ -1,14 +1,14 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -203,7 +203,8 @@ class VmGuestTest {
                     .contains(new VmEvent.ReplicaEnded(NOW, ALPHA_REPLICA, killReason, false));
             assertThat(
                             VmExplanation.of(
-                                    applyEvents(withProblem, decision.events()), BOTH_SERVERS_UP.view()))
+                                    applyEvents(withProblem, decision.events()),
+                                    BOTH_SERVERS_UP.view()))
                     .startsWith("Stopped at " + NOW + ": " + killReason);
         }
     }
@@ -215,7 +216,8 @@ class VmGuestTest {
                 stateAfter(
                         stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "stopped"));
 
-        assertThat(VmExplanation.of(stopped, BOTH_SERVERS_UP.view())).startsWith("Stopped as requested.");
+        assertThat(VmExplanation.of(stopped, BOTH_SERVERS_UP.view()))
+                .startsWith("Stopped as requested.");
         assertThat(VmPendingActions.pendingActions(stopped)).isEqualTo(List.of());
     }
 }

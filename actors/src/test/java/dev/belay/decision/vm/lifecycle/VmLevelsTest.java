@@ -33,7 +33,8 @@ class VmLevelsTest {
     /**
      * Returns a spec in which the numbers of CPUs, disks and NICs all equal {@code deviceCount}.
      */
-    private static VmSpec lockstepSpec(int deviceCount, DiskKind kind, ServerName... allowedServers) {
+    private static VmSpec lockstepSpec(
+            int deviceCount, DiskKind kind, ServerName... allowedServers) {
         var disk = new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0);
         var nic = new NicSpec("br0", "52:54:00:00:00:01", Optional.empty());
         return VmSpec.of(WEB, MEMORY_MIB)
@@ -47,7 +48,8 @@ class VmLevelsTest {
 
     @Test
     void lockstepRequiresMirroredDisksAndTwoServers() {
-        assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.MIRRORED, ALPHA, BETA))).isEmpty();
+        assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.MIRRORED, ALPHA, BETA)))
+                .isEmpty();
         assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.LOCAL)))
                 .hasValueSatisfying(reason -> assertThat(reason).contains("disk 'root' is LOCAL"));
         assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.MIRRORED, ALPHA)))
@@ -65,7 +67,9 @@ class VmLevelsTest {
     }
 
     private static String explanation(VmSpec spec) {
-        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(ALPHA_REPLICA.epoch());
+        var vm =
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE)
+                        .withGrantedEpoch(ALPHA_REPLICA.epoch());
         return VmExplanation.of(new Running(vm, ALPHA_REPLICA), BOTH_SERVERS_UP.view());
     }
 }

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -12,11 +11,12 @@ import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
-import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
-import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
@@ -74,7 +74,12 @@ class VmLockstepTest {
     private static final Pairing PAIRING =
             new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
-            new Syncing(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+            new Syncing(
+                    lockstepVm().withGrantedEpoch(EPOCH_8),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA,
+                    SyncStage.DISKS,
+                    0);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
                     lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
@@ -116,7 +121,11 @@ class VmLockstepTest {
         @Test
         void secondaryGetsNewEpochGuardedByServerIncarnation() {
             var granted = new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA);
-            assertThat(assertAccepted(PAIRING, BOTH_SERVERS_UP, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
+            assertThat(
+                            assertAccepted(
+                                    PAIRING,
+                                    BOTH_SERVERS_UP,
+                                    new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(granted),
@@ -127,7 +136,8 @@ class VmLockstepTest {
                                                     PairPurpose.LOCKSTEP,
                                                     LOCKSTEP_SPEC,
                                                     DiskHistory.HAS_RUN))));
-            assertThat(granted.guards()).containsExactly(new JournalGuard.Grants(BETA, INCARNATION_1));
+            assertThat(granted.guards())
+                    .containsExactly(new JournalGuard.Grants(BETA, INCARNATION_1));
         }
 
         @Test
@@ -203,14 +213,17 @@ class VmLockstepTest {
 
         @Test
         void dropsSecondaryThatDoesNotConfirmInTime() {
-            var decision = assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
+            var decision =
+                    assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
             assertThat(decision.actions())
                     .containsExactly(
                             new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
             var goingSolo = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(goingSolo.vm().upToDateServers()).containsExactly(ALPHA);
             var unpaired =
-                    stateAfter(goingSolo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(
+                            goingSolo,
+                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmExplanation.of(unpaired, BOTH_SERVERS_UP.view()))
                     .contains("beta: the second server did not confirm within 10 s");
             var cleanedUp =
@@ -221,7 +234,8 @@ class VmLockstepTest {
 
         @Test
         void ignoresStaleTimeoutAndConfirmation() {
-            var newSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8.next(), BETA, INCARNATION_1);
+            var newSecondary =
+                    new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8.next(), BETA, INCARNATION_1);
             var syncing =
                     new Syncing(
                             lockstepVm().withGrantedEpoch(EPOCH_8.next()),
@@ -229,7 +243,9 @@ class VmLockstepTest {
                             newSecondary,
                             SyncStage.LOCKSTEP,
                             100);
-            assertThat(VmStateMachine.decide(syncing, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    syncing, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8)))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
@@ -237,7 +253,9 @@ class VmLockstepTest {
                                     BOTH_SERVERS_UP,
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    LOCKSTEP, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8)))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -283,7 +301,8 @@ class VmLockstepTest {
 
         @Test
         void ignoresReportsAboutEarlierPair() {
-            var newSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8.next(), BETA, INCARNATION_1);
+            var newSecondary =
+                    new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8.next(), BETA, INCARNATION_1);
             var vm = lockstepVm().withGrantedEpoch(EPOCH_8.next());
             assertThat(
                             VmStateMachine.decide(
@@ -328,11 +347,15 @@ class VmLockstepTest {
                                     BETA_REPLICA,
                                     SyncStage.LOCKSTEP,
                                     0));
-            assertThat(VmStateMachine.decide(SYNCING, BOTH_SERVERS_UP, syncAdvanced(SyncStage.DISKS, 9)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    SYNCING, BOTH_SERVERS_UP, syncAdvanced(SyncStage.DISKS, 9)))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
-                                    syncingDisks, BOTH_SERVERS_UP, syncAdvanced(SyncStage.DISKS, 100)))
+                                    syncingDisks,
+                                    BOTH_SERVERS_UP,
+                                    syncAdvanced(SyncStage.DISKS, 100)))
                     .as("completion is not recorded, because the next stage follows immediately")
                     .isInstanceOf(Ignored.class);
             assertThat(
@@ -460,7 +483,10 @@ class VmLockstepTest {
                             ONLY_BETA_UP,
                             new VmInput.DeadlineExtensionExpired(BETA_REPLICA));
             var fenced =
-                    stateAfter(unpaired, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
+                    stateAfter(
+                            unpaired,
+                            ONLY_BETA_UP,
+                            new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
             assertThat(fenced)
                     .isInstanceOfSatisfying(
                             VmState.Waiting.class,
@@ -490,17 +516,24 @@ class VmLockstepTest {
             assertThat(state).isInstanceOf(Running.class);
             assertThat(VmExplanation.of(state, withoutAlpha.view()))
                     .contains("alpha: the VM is running there", "not known yet");
-            assertThat(stateAfter(state, BOTH_SERVERS_UP, new VmInput.Tick())).isInstanceOf(Pairing.class);
+            assertThat(stateAfter(state, BOTH_SERVERS_UP, new VmInput.Tick()))
+                    .isInstanceOf(Pairing.class);
         }
 
         @Test
         void explainsWhyNoServerIsEligible() {
-            var lowMemory = context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 2047));
+            var lowMemory =
+                    context(
+                            upServer(ALPHA, INCARNATION_2, 8192),
+                            upServer(BETA, INCARNATION_1, 2047));
             assertThat(stateAfter(RUNNING, lowMemory, new VmInput.Tick()))
                     .as("falls back to a mirror")
                     .isInstanceOf(Pairing.class);
             var mirrored =
-                    RUNNING.vm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
+                    RUNNING.vm()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA);
             var state =
                     stateAfter(new Running(mirrored, ALPHA_REPLICA), lowMemory, new VmInput.Tick());
             assertThat(VmStateMachine.decide(state, lowMemory, new VmInput.Tick()))
@@ -599,7 +632,8 @@ class VmLockstepTest {
 
         @Test
         void bothCopiesStayUpToDateWhenBothServersAreLost() {
-            var bothDown = context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
+            var bothDown =
+                    context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
             var failingOver =
                     (VmState.FailingOver) stateAfter(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA));
             assertThat(failingOver.lostReplica()).isEqualTo(ALPHA_REPLICA);
@@ -635,7 +669,8 @@ class VmLockstepTest {
                             new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
             assertThat(VmPendingActions.pendingActions(goingSolo)).contains(KILL_PRIMARY);
             var loserTerminated =
-                    stateAfter(goingSolo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+                    stateAfter(
+                            goingSolo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(VmPendingActions.pendingActions(loserTerminated))
                     .doesNotContain(KILL_PRIMARY);
         }
@@ -652,7 +687,8 @@ class VmLockstepTest {
                             stateAfter(
                                     deleting,
                                     new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
-                    .isEqualTo(new VmState.Absent(EPOCH_7, DiskChange.orphanedDisksAfterDeletion(vm)));
+                    .isEqualTo(
+                            new VmState.Absent(EPOCH_7, DiskChange.orphanedDisksAfterDeletion(vm)));
         }
 
         /**
@@ -661,10 +697,12 @@ class VmLockstepTest {
          */
         @Test
         void primaryGoesSoloAfterSyncingWithAbandonedSecondary() {
-            var abandonedSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8, BETA, INCARNATION_1);
+            var abandonedSecondary =
+                    new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8, BETA, INCARNATION_1);
             assertThat(
                             assertAccepted(
-                                    new Running(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA),
+                                    new Running(
+                                            lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA),
                                     BOTH_SERVERS_UP,
                                     new VmInput.SyncCompleted(
                                             ALPHA_REPLICA, abandonedSecondary, List.of())))
@@ -745,7 +783,9 @@ class VmLockstepTest {
                                     new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(goingSolo.winner()).isEqualTo(ALPHA_REPLICA);
             var state =
-                    stateAfter(goingSolo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(
+                            goingSolo,
+                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmStateMachine.vm(state).failoverReports()).isEmpty();
             assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .isInstanceOf(Ignored.class);
@@ -856,7 +896,8 @@ class VmLockstepTest {
          */
         @Test
         void failedFirstStartAllowsAnyServerWhenGuestNeverRan() {
-            var starting = new VmState.Starting(neverStartedVm().withGrantedEpoch(EPOCH_8), BETA_REPLICA);
+            var starting =
+                    new VmState.Starting(neverStartedVm().withGrantedEpoch(EPOCH_8), BETA_REPLICA);
             var startFailed = new VmInput.ReplicaStartFailed(BETA_REPLICA, "no image", true, true);
             assertThat(stateAfter(starting, startFailed))
                     .isInstanceOfSatisfying(
@@ -872,7 +913,8 @@ class VmLockstepTest {
         void otherCopyStaysUpToDateWhenGuestNeverRan() {
             var starting =
                     new VmState.Starting(
-                            lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
+                            lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
+                            BETA_REPLICA);
             var startFailed = new VmInput.ReplicaStartFailed(BETA_REPLICA, "no memory", true, true);
             assertThat(stateAfter(starting, startFailed))
                     .isInstanceOfSatisfying(
@@ -892,7 +934,8 @@ class VmLockstepTest {
         void otherCopyIsOutdatedWhenGuestMayHaveRun() {
             var starting =
                     new VmState.Starting(
-                            lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
+                            lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
+                            BETA_REPLICA);
             var stopping = stateAfter(starting, new VmInput.Stop(true));
             for (var state : List.of(starting, stopping)) {
                 for (var input :
@@ -930,7 +973,9 @@ class VmLockstepTest {
             var created = new VmEvent.VmCreated(NOW, LOCKSTEP_SPEC, DesiredState.RUNNING);
             var waiting = VmEventHandler.apply(new VmState.Absent(EPOCH_7), created);
             assertThat(diskHistoryOf(waiting)).isEqualTo(new DiskHistory(EPOCH_7, false));
-            var starting = new VmState.Starting(VmStateMachine.vm(waiting).withGrantedEpoch(EPOCH_8), BETA_REPLICA);
+            var starting =
+                    new VmState.Starting(
+                            VmStateMachine.vm(waiting).withGrantedEpoch(EPOCH_8), BETA_REPLICA);
             var serverLost = new VmInput.ServerLost(BETA, INCARNATION_1, List.of());
             assertThat(diskHistoryOf(stateAfter(starting, serverLost)))
                     .isEqualTo(new DiskHistory(EPOCH_7, false));
@@ -949,7 +994,8 @@ class VmLockstepTest {
         }
 
         private static Vm neverStartedVm() {
-            return Vm.create(LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7);
+            return Vm.create(LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                    .withGrantedEpoch(EPOCH_7);
         }
     }
 }

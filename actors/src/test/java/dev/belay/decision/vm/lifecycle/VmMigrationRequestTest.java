@@ -8,9 +8,9 @@ import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -101,14 +101,19 @@ class VmMigrationRequestTest {
 
     @Test
     void rejectsImpossibleMigrationImmediately() {
-        var betaFull = context(upServer(ALPHA, INCARNATION_2, 4096), upServer(BETA, INCARNATION_1, 1));
+        var betaFull =
+                context(upServer(ALPHA, INCARNATION_2, 4096), upServer(BETA, INCARNATION_1, 1));
         assertThat(decide(RUNNING, betaFull, new VmInput.Migrate(BETA)))
                 .isInstanceOfSatisfying(
                         Rejected.class,
                         rejected ->
                                 assertThat(rejected.message())
                                         .contains("to server beta", "only 1 MiB"));
-        assertThat(decide(new Stopped(vmThatShouldRun()), BOTH_SERVERS_UP, new VmInput.Migrate(BETA)))
+        assertThat(
+                        decide(
+                                new Stopped(vmThatShouldRun()),
+                                BOTH_SERVERS_UP,
+                                new VmInput.Migrate(BETA)))
                 .isInstanceOf(Rejected.class);
         assertThat(decide(RUNNING, BOTH_SERVERS_UP, new VmInput.Migrate(ALPHA)))
                 .isInstanceOf(Decision.Ignored.class);
@@ -116,15 +121,24 @@ class VmMigrationRequestTest {
 
     @Test
     void clearsTargetWhenMigrationCompletesOrIsAbandoned() {
-        var afterRequest = (Present) stateAfter(RUNNING, BOTH_SERVERS_UP, new VmInput.Migrate(BETA));
+        var afterRequest =
+                (Present) stateAfter(RUNNING, BOTH_SERVERS_UP, new VmInput.Migrate(BETA));
         assertThat(afterRequest.vm().migrationTarget()).contains(BETA);
         assertThat(
-                        ((Present) stateAfter(afterRequest, BOTH_SERVERS_UP, new VmInput.Stop(true)))
+                        ((Present)
+                                        stateAfter(
+                                                afterRequest,
+                                                BOTH_SERVERS_UP,
+                                                new VmInput.Stop(true)))
                                 .vm()
                                 .migrationTarget())
                 .isEmpty();
         assertThat(
-                        ((Present) stateAfter(afterRequest, BOTH_SERVERS_UP, new VmInput.Migrate(ALPHA)))
+                        ((Present)
+                                        stateAfter(
+                                                afterRequest,
+                                                BOTH_SERVERS_UP,
+                                                new VmInput.Migrate(ALPHA)))
                                 .vm()
                                 .migrationTarget())
                 .isEmpty();
@@ -144,7 +158,11 @@ class VmMigrationRequestTest {
         var failedRepeatedly =
                 new Running(afterRequest.vm().withPairingAttempts(5, List.of()), ALPHA_REPLICA);
         assertThat(
-                        ((Present) stateAfter(failedRepeatedly, BOTH_SERVERS_UP, new VmInput.Tick()))
+                        ((Present)
+                                        stateAfter(
+                                                failedRepeatedly,
+                                                BOTH_SERVERS_UP,
+                                                new VmInput.Tick()))
                                 .vm()
                                 .migrationTarget())
                 .isEmpty();

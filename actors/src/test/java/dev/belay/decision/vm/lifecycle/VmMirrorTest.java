@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -16,17 +15,18 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.INCARNATION_3;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_ADDRESS;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -88,10 +88,18 @@ class VmMirrorTest {
     private static final Pairing PAIRING =
             new Pairing(vmWithMirroredDisk(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
-            new Syncing(vmWithMirroredDisk().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 0);
+            new Syncing(
+                    vmWithMirroredDisk().withGrantedEpoch(EPOCH_8),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA,
+                    SyncStage.MIRROR,
+                    0);
     private static final Running MIRRORED =
             new Running(
-                    vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    vmWithMirroredDisk()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
     private static final VmAction STOP_MIRROR = new VmAction.StopReplica(BETA_REPLICA, true);
@@ -176,9 +184,14 @@ class VmMirrorTest {
         void abortsSyncWhenReservationIsRefusedLate() {
             var refusal = new VmInput.ReservationRefused(BETA, EPOCH_8, "full");
             assertThat(stateAfter(SYNCING, refusal)).isInstanceOf(VmState.GoingSolo.class);
-            assertIgnored(SYNCING, BOTH_SERVERS_UP, new VmInput.ReservationRefused(ALPHA, EPOCH_8, "full"));
             assertIgnored(
-                    SYNCING, BOTH_SERVERS_UP, new VmInput.ReservationRefused(BETA, EPOCH_8.next(), "full"));
+                    SYNCING,
+                    BOTH_SERVERS_UP,
+                    new VmInput.ReservationRefused(ALPHA, EPOCH_8, "full"));
+            assertIgnored(
+                    SYNCING,
+                    BOTH_SERVERS_UP,
+                    new VmInput.ReservationRefused(BETA, EPOCH_8.next(), "full"));
         }
 
         @Test
@@ -193,7 +206,8 @@ class VmMirrorTest {
 
         @Test
         void serverWithoutFreeMemoryCanHostMirror() {
-            var noCapacity = context(upServer(ALPHA, INCARNATION_2, 0), upServer(BETA, INCARNATION_1, 0));
+            var noCapacity =
+                    context(upServer(ALPHA, INCARNATION_2, 0), upServer(BETA, INCARNATION_1, 0));
             assertThat(stateAfter(UNMIRRORED, noCapacity, TICK)).isInstanceOf(Pairing.class);
         }
 
@@ -205,7 +219,9 @@ class VmMirrorTest {
             for (var qemu : List.of(Samples.OLDER_QEMU, unverified)) {
                 for (var context :
                         List.of(
-                                context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096, qemu)),
+                                context(
+                                        upServer(ALPHA, INCARNATION_2, 8192),
+                                        upServer(BETA, INCARNATION_1, 4096, qemu)),
                                 context(
                                         upServer(ALPHA, INCARNATION_2, 8192, qemu),
                                         upServer(BETA, INCARNATION_1, 4096)))) {
@@ -226,7 +242,11 @@ class VmMirrorTest {
         @Test
         void mirrorGetsNewEpoch() {
             var granted = new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA);
-            assertThat(assertAccepted(PAIRING, BOTH_SERVERS_UP, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
+            assertThat(
+                            assertAccepted(
+                                    PAIRING,
+                                    BOTH_SERVERS_UP,
+                                    new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(granted),
@@ -307,9 +327,13 @@ class VmMirrorTest {
             assertThat(running.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(mirrorReached.guards())
                     .containsExactly(
-                            new JournalGuard.Grants(ALPHA, INCARNATION_2), new JournalGuard.Grants(BETA, INCARNATION_1));
+                            new JournalGuard.Grants(ALPHA, INCARNATION_2),
+                            new JournalGuard.Grants(BETA, INCARNATION_1));
             assertIgnored(running, BOTH_SERVERS_UP, syncCompleted);
-            assertIgnored(running, BOTH_SERVERS_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
+            assertIgnored(
+                    running,
+                    BOTH_SERVERS_UP,
+                    new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
         }
 
         @Test
@@ -320,7 +344,8 @@ class VmMirrorTest {
 
         @Test
         void abortsSyncOnTimeout() {
-            var decision = assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
+            var decision =
+                    assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
             var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
@@ -347,7 +372,8 @@ class VmMirrorTest {
                             BOTH_SERVERS_UP,
                             new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
+                    .containsExactly(
+                            new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
             var unmirrored = applyEvents(solo, decision.events());
             assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
@@ -362,7 +388,9 @@ class VmMirrorTest {
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
             assertThat(newlyMirrored.vm().pairingAttempts().failures()).isEqualTo(1);
             assertThat(VmPendingActions.pendingActions(newlyMirrored))
-                    .contains(new VmAction.ScheduleFailureCountReset(VmRecovery.STABLE_RUN_TIME, EPOCH_8));
+                    .contains(
+                            new VmAction.ScheduleFailureCountReset(
+                                    VmRecovery.STABLE_RUN_TIME, EPOCH_8));
             var stable = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(EPOCH_8));
             assertThat(stable.vm().pairingAttempts().failures()).isZero();
             assertIgnored(stable, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_8));
@@ -373,7 +401,9 @@ class VmMirrorTest {
         void guestStabilizationKeepsMirrorFailureCount() {
             var newlyMirrored =
                     new Running(
-                            MIRRORED.vm().withConsecutiveFailures(1).withPairingAttempts(1, List.of()),
+                            MIRRORED.vm()
+                                    .withConsecutiveFailures(1)
+                                    .withPairingAttempts(1, List.of()),
                             ALPHA_REPLICA);
             var stabilized = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(EPOCH_7));
             assertThat(stabilized.vm().consecutiveFailures()).isZero();
@@ -441,7 +471,10 @@ class VmMirrorTest {
             assertThat(VmExplanation.protection(MIRRORED, twoServers.view()))
                     .isEqualTo(Protection.PROTECTED);
             var threeServers =
-                    context(upServer(ALPHA, INCARNATION_2, 8192), quarantined, upServer(GAMMA, INCARNATION_1, 4096));
+                    context(
+                            upServer(ALPHA, INCARNATION_2, 8192),
+                            quarantined,
+                            upServer(GAMMA, INCARNATION_1, 4096));
             assertThat(stateAfter(UNMIRRORED, threeServers, TICK))
                     .isInstanceOfSatisfying(
                             Pairing.class,
@@ -517,15 +550,19 @@ class VmMirrorTest {
 
         @Test
         void dropsMirrorWhoseDiskHangs() {
-            assertMirrorDropped(new VmInput.ReplicaHung(BETA_REPLICA, "disk timeout"), BOTH_SERVERS_UP);
+            assertMirrorDropped(
+                    new VmInput.ReplicaHung(BETA_REPLICA, "disk timeout"), BOTH_SERVERS_UP);
         }
 
         @Test
         void dropsMirrorWhenItOrItsServerFails() {
             assertMirrorDropped(MIRROR_DIED, BOTH_SERVERS_UP);
-            assertMirrorDropped(new VmInput.DiskFailed(BETA_REPLICA, "root", "EIO"), BOTH_SERVERS_UP);
+            assertMirrorDropped(
+                    new VmInput.DiskFailed(BETA_REPLICA, "root", "EIO"), BOTH_SERVERS_UP);
             assertMirrorDropped(serverLost(BETA_REPLICA), BOTH_SERVERS_UP);
-            assertMirrorDropped(new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF), BOTH_SERVERS_UP);
+            assertMirrorDropped(
+                    new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF),
+                    BOTH_SERVERS_UP);
         }
 
         @Test
@@ -575,7 +612,9 @@ class VmMirrorTest {
         @Test
         void keepsMirrorWhilePrimaryIsUnreachable() {
             var alphaUnreachable =
-                    context(unreachable(upServer(ALPHA, INCARNATION_2, 8192)), upServer(BETA, INCARNATION_1, 4096));
+                    context(
+                            unreachable(upServer(ALPHA, INCARNATION_2, 8192)),
+                            upServer(BETA, INCARNATION_1, 4096));
             for (var input : List.of(MIRROR_DIED, serverLost(BETA_REPLICA))) {
                 assertIgnored(MIRRORED, alphaUnreachable, input);
             }
@@ -592,7 +631,9 @@ class VmMirrorTest {
         @Test
         void defersUpgradeToLockstepUntilPrimaryIsReachable() {
             var alphaUnreachable =
-                    context(unreachable(upServer(ALPHA, INCARNATION_2, 8192)), upServer(BETA, INCARNATION_1, 4096));
+                    context(
+                            unreachable(upServer(ALPHA, INCARNATION_2, 8192)),
+                            upServer(BETA, INCARNATION_1, 4096));
             var upgraded =
                     stateAfter(
                             MIRRORED,
@@ -614,7 +655,10 @@ class VmMirrorTest {
         @Test
         void keepsCurrentMirrorOnReportAboutEarlierMirror() {
             var oldMirror = replicaId(EPOCH_8, GAMMA, INCARNATION_1);
-            var vm = vmWithMirroredDisk().withGrantedEpoch(EPOCH_8.next()).withMirror(replicaId(EPOCH_8.next(), BETA, INCARNATION_1));
+            var vm =
+                    vmWithMirroredDisk()
+                            .withGrantedEpoch(EPOCH_8.next())
+                            .withMirror(replicaId(EPOCH_8.next(), BETA, INCARNATION_1));
             var state = new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
             assertThat(
                             assertAccepted(
@@ -626,7 +670,8 @@ class VmMirrorTest {
                             Samples.accepted(
                                     List.of(),
                                     List.of(new VmAction.GoSolo(ALPHA_REPLICA, oldMirror))));
-            assertIgnored(state, BOTH_SERVERS_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
+            assertIgnored(
+                    state, BOTH_SERVERS_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
         }
     }
 
@@ -637,7 +682,8 @@ class VmMirrorTest {
             var decision = assertAccepted(MIRRORED, BOTH_SERVERS_UP, PRIMARY_DIED);
             assertThat(decision.actions()).contains(STOP_MIRROR);
             var starting = (Starting) applyEvents(MIRRORED, decision.events());
-            assertThat(starting.replicaId()).isEqualTo(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
+            assertThat(starting.replicaId())
+                    .isEqualTo(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(starting.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(starting.vm().mirror()).isEmpty();
             var running =
@@ -663,12 +709,17 @@ class VmMirrorTest {
             assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             var placing =
                     stateAfter(
-                            failingOver, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
+                            failingOver,
+                            ONLY_BETA_UP,
+                            new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
             assertThat(placing)
                     .isInstanceOfSatisfying(
                             Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
             var starting =
-                    stateAfter(placing, ONLY_BETA_UP, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8.next()));
+                    stateAfter(
+                            placing,
+                            ONLY_BETA_UP,
+                            new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8.next()));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
@@ -704,7 +755,8 @@ class VmMirrorTest {
             var started =
                     stateAfter(starting, new VmInput.ReplicaStarted(onBeta, "pid 2", List.of()));
             assertThat(VmStateMachine.vm(started).terminatingReplicas()).isEmpty();
-            var startingOnAlpha = new Starting(starting.vm(), replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
+            var startingOnAlpha =
+                    new Starting(starting.vm(), replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(
                             VmStateMachine.vm(
                                             stateAfter(
@@ -724,7 +776,8 @@ class VmMirrorTest {
             assertThat(stopping.vm().mirror()).contains(BETA_REPLICA);
             var starting =
                     stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
-            assertThat(ReplicaIds.current(starting)).contains(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
+            assertThat(ReplicaIds.current(starting))
+                    .contains(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
@@ -736,7 +789,10 @@ class VmMirrorTest {
                             upServer(ALPHA, INCARNATION_2, 8192),
                             upServer(BETA, INCARNATION_1, 2048),
                             upServer(GAMMA, INCARNATION_1, 8192));
-            var vm = vmWithMirroredDisk().withConsecutiveFailures(4).withUpToDateDisksOn(ALPHA, BETA);
+            var vm =
+                    vmWithMirroredDisk()
+                            .withConsecutiveFailures(4)
+                            .withUpToDateDisksOn(ALPHA, BETA);
             var backingOff = new VmState.BackingOff(vm, ALPHA_REPLICA, Duration.ofSeconds(4));
             assertThat(stateAfter(backingOff, threeServers, new VmInput.BackOffElapsed(EPOCH_7)))
                     .isInstanceOfSatisfying(
@@ -819,7 +875,9 @@ class VmMirrorTest {
     @Nested
     class UpgradeToLockstep {
         private static final VmDecisionContext DIFFERENT_QEMUS =
-                context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU));
+                context(
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU));
 
         @Test
         void keepsMirrorUntilServerCanHostSecondary() {
@@ -837,7 +895,8 @@ class VmMirrorTest {
             assertThat(VmExplanation.of(upgraded, DIFFERENT_QEMUS.view()))
                     .contains("must match")
                     .contains("mirrored to server beta");
-            assertThat(stateAfter(upgraded, BOTH_SERVERS_UP, TICK)).isInstanceOf(VmState.GoingSolo.class);
+            assertThat(stateAfter(upgraded, BOTH_SERVERS_UP, TICK))
+                    .isInstanceOf(VmState.GoingSolo.class);
         }
 
         @Test
@@ -900,7 +959,9 @@ class VmMirrorTest {
 
             // The memory that the VM has reserved on beta no longer shows as free.
             var afterReservation =
-                    context(serverInMaintenance(ALPHA, INCARNATION_2, false), upServer(BETA, INCARNATION_1, 0));
+                    context(
+                            serverInMaintenance(ALPHA, INCARNATION_2, false),
+                            upServer(BETA, INCARNATION_1, 0));
             var reserving = applyEvents(cleanedUp, reserveDecision.events());
             assertThat(VmPendingActions.pendingActions(reserving))
                     .contains(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
@@ -908,7 +969,9 @@ class VmMirrorTest {
                     .allMatch(VmEvacuationStatus::inProgress);
             var granted =
                     assertAccepted(
-                            reserving, afterReservation, new VmInput.Reserved(BETA, INCARNATION_1, nextEpoch));
+                            reserving,
+                            afterReservation,
+                            new VmInput.Reserved(BETA, INCARNATION_1, nextEpoch));
             var target = new ReplicaId(ALPHA_REPLICA.vm(), nextEpoch, BETA, INCARNATION_1);
             var syncing = (Syncing) applyEvents(reserving, granted.events());
             assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIGRATION);
@@ -976,7 +1039,10 @@ class VmMirrorTest {
             var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
             var unmirrored =
                     new Running(
-                            vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withPairingAttempts(1, refusals), ALPHA_REPLICA);
+                            vmWithMirroredDisk()
+                                    .withGrantedEpoch(EPOCH_8)
+                                    .withPairingAttempts(1, refusals),
+                            ALPHA_REPLICA);
             assertThat(alphaEvacuationStatuses(unmirrored, EVACUATING_ALPHA, false))
                     .allMatch(VmEvacuationStatus::inProgress);
             assertThat(
@@ -998,7 +1064,10 @@ class VmMirrorTest {
         /** A successful mirror sync does not show that a migration would now succeed. */
         @Test
         void newMirrorDoesNotResetMigrationFailures() {
-            var failedRepeatedly = vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withPairingAttempts(5, List.of());
+            var failedRepeatedly =
+                    vmWithMirroredDisk()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withPairingAttempts(5, List.of());
             var syncing =
                     new Syncing(
                             failedRepeatedly, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 100);
@@ -1018,7 +1087,9 @@ class VmMirrorTest {
 
         @Test
         void stopsMigratingAfterFiveFailures() {
-            var failed = new Running(vmWithMirroredDisk().withPairingAttempts(5, List.of()), ALPHA_REPLICA);
+            var failed =
+                    new Running(
+                            vmWithMirroredDisk().withPairingAttempts(5, List.of()), ALPHA_REPLICA);
             assertThat(
                             EvacuationPolicy.isReadyToMigrate(
                                     failed.vm(), ALPHA_REPLICA, EVACUATING_ALPHA.view()))
@@ -1180,9 +1251,12 @@ class VmMirrorTest {
                             assertAccepted(
                                             UNMIRRORED,
                                             BOTH_SERVERS_UP,
-                                            new VmInput.ReplicaSeen(replicaId(EPOCH_7, BETA, INCARNATION_1)))
+                                            new VmInput.ReplicaSeen(
+                                                    replicaId(EPOCH_7, BETA, INCARNATION_1)))
                                     .actions())
-                    .containsExactly(new VmAction.StopReplica(replicaId(EPOCH_7, BETA, INCARNATION_1), true));
+                    .containsExactly(
+                            new VmAction.StopReplica(
+                                    replicaId(EPOCH_7, BETA, INCARNATION_1), true));
         }
     }
 }

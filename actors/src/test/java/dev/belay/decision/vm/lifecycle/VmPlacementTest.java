@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.EPOCH_7;
@@ -10,15 +9,16 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.unreachableServer;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -75,8 +75,9 @@ class VmPlacementTest {
 
     /**
      * The VM's disk is a local file, which no other server can access.
+     *
      * @param locationRecorded false to simulate an earlier Belay release, which did not record the
-     * disk's server
+     *     disk's server
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -92,7 +93,10 @@ class VmPlacementTest {
                                 new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of()))
                         : new VmState.Running(vm, ALPHA_REPLICA);
         var failingOver =
-                stateAfter(started, ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
+                stateAfter(
+                        started,
+                        ONLY_BETA_UP,
+                        new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         var fenced =
                 stateAfter(
                         failingOver,
@@ -120,7 +124,11 @@ class VmPlacementTest {
         var placement = new Placement(NONE, List.of(BETA), NONE);
 
         assertPlacingOn(
-                BETA, createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096)));
+                BETA,
+                createVm(
+                        placement,
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        upServer(BETA, INCARNATION_1, 4096)));
     }
 
     @Test
@@ -128,27 +136,44 @@ class VmPlacementTest {
         var placement = new Placement(NONE, NONE, List.of(ALPHA));
 
         assertPlacingOn(
-                BETA, createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096)));
+                BETA,
+                createVm(
+                        placement,
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        upServer(BETA, INCARNATION_1, 4096)));
         assertPlacingOn(
                 ALPHA,
-                createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, MEMORY_MIB - 1)));
+                createVm(
+                        placement,
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        upServer(BETA, INCARNATION_1, MEMORY_MIB - 1)));
     }
 
     @Test
     void choosesMostFreeMemoryAndBreaksTiesByName() {
         assertPlacingOn(
                 BETA,
-                createVm(Placement.ANYWHERE, upServer(ALPHA, INCARNATION_2, 4096), upServer(BETA, INCARNATION_1, 8192)));
+                createVm(
+                        Placement.ANYWHERE,
+                        upServer(ALPHA, INCARNATION_2, 4096),
+                        upServer(BETA, INCARNATION_1, 8192)));
         assertPlacingOn(
                 ALPHA,
-                createVm(Placement.ANYWHERE, upServer(BETA, INCARNATION_1, 4096), upServer(ALPHA, INCARNATION_2, 4096)));
+                createVm(
+                        Placement.ANYWHERE,
+                        upServer(BETA, INCARNATION_1, 4096),
+                        upServer(ALPHA, INCARNATION_2, 4096)));
     }
 
     @Test
     void waitsForAllowedServer() {
         var placement = new Placement(List.of(BETA), NONE, NONE);
 
-        assertThat(createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), downServer(BETA, INCARNATION_1)))
+        assertThat(
+                        createVm(
+                                placement,
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                downServer(BETA, INCARNATION_1)))
                 .isInstanceOf(Waiting.class);
     }
 
@@ -156,7 +181,8 @@ class VmPlacementTest {
     void skipsUnreachableServersAndExplainsWhy() {
         var servers =
                 new ServerView[] {
-                    unreachableServer(ALPHA, INCARNATION_2, false), unreachableServer(BETA, INCARNATION_1, true)
+                    unreachableServer(ALPHA, INCARNATION_2, false),
+                    unreachableServer(BETA, INCARNATION_1, true)
                 };
         var state = createVm(Placement.ANYWHERE, servers);
 
@@ -170,9 +196,16 @@ class VmPlacementTest {
     @Test
     void waitsAfterAllServersHaveRefused() {
         var placing =
-                new Placing(vmThatShouldRun(), BETA, List.of(new PlacementRefusal(ALPHA, "full", true)));
+                new Placing(
+                        vmThatShouldRun(),
+                        BETA,
+                        List.of(new PlacementRefusal(ALPHA, "full", true)));
 
-        assertThat(stateAfter(placing, BOTH_SERVERS_UP, new VmInput.ReservationRefused(BETA, EPOCH_8, "full")))
+        assertThat(
+                        stateAfter(
+                                placing,
+                                BOTH_SERVERS_UP,
+                                new VmInput.ReservationRefused(BETA, EPOCH_8, "full")))
                 .isInstanceOfSatisfying(
                         Waiting.class,
                         waiting ->
@@ -186,7 +219,9 @@ class VmPlacementTest {
     void retryDelayGrowsWithFailures(int failures, int seconds) {
         assertThat(
                         VmPendingActions.pendingActions(
-                                new Waiting(vmThatShouldRun().withConsecutiveFailures(failures), List.of())))
+                                new Waiting(
+                                        vmThatShouldRun().withConsecutiveFailures(failures),
+                                        List.of())))
                 .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(seconds), EPOCH_7));
     }
 

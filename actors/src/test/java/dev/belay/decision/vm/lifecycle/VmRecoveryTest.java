@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -11,16 +10,17 @@ import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
-import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vmInFailover;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -96,13 +96,15 @@ class VmRecoveryTest {
 
         @Test
         void resetsAfterStableRun() {
-            var runningAfterFailure = new Running(vmThatShouldRun().withConsecutiveFailures(1), ALPHA_REPLICA);
+            var runningAfterFailure =
+                    new Running(vmThatShouldRun().withConsecutiveFailures(1), ALPHA_REPLICA);
             var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
             assertThat(
                             decide(
                                             new Starting(
-                                                    vmThatShouldRun().withConsecutiveFailures(1), ALPHA_REPLICA),
+                                                    vmThatShouldRun().withConsecutiveFailures(1),
+                                                    ALPHA_REPLICA),
                                             started)
                                     .actions())
                     .containsExactly(SCHEDULE_COUNT_RESET);
@@ -112,7 +114,9 @@ class VmRecoveryTest {
                     .containsExactly(new VmEvent.VmStabilized(NOW, EPOCH_7));
             assertThat(
                             VmStateMachine.decide(
-                                    runningAfterFailure, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_6)))
+                                    runningAfterFailure,
+                                    BOTH_SERVERS_UP,
+                                    new VmInput.Stabilized(EPOCH_6)))
                     .as("timer of an earlier epoch")
                     .isInstanceOf(Ignored.class);
         }
@@ -126,7 +130,9 @@ class VmRecoveryTest {
                     .isEmpty();
             assertThat(VmPendingActions.pendingActions(running))
                     .doesNotContain(SCHEDULE_COUNT_RESET);
-            assertThat(VmStateMachine.decide(running, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_7)))
+            assertThat(
+                            VmStateMachine.decide(
+                                    running, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_7)))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -136,7 +142,9 @@ class VmRecoveryTest {
             var backoff = Duration.ofSeconds(seconds);
             var decision =
                     decide(
-                            new Running(vmThatShouldRun().withConsecutiveFailures(previousFailures), ALPHA_REPLICA),
+                            new Running(
+                                    vmThatShouldRun().withConsecutiveFailures(previousFailures),
+                                    ALPHA_REPLICA),
                             alphaReplicaGone(Cause.DIED));
 
             assertThat(decision.events())
@@ -155,7 +163,8 @@ class VmRecoveryTest {
             assertThat(
                             decide(
                                             new Starting(
-                                                    vmThatShouldRun().withConsecutiveFailures(2), ALPHA_REPLICA),
+                                                    vmThatShouldRun().withConsecutiveFailures(2),
+                                                    ALPHA_REPLICA),
                                             startFailed)
                                     .actions())
                     .containsExactly(
@@ -167,7 +176,9 @@ class VmRecoveryTest {
         void restartsInPlaceUpToThirdFailure() {
             var state =
                     new BackingOff(
-                            vmThatShouldRun().withConsecutiveFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
+                            vmThatShouldRun().withConsecutiveFailures(3),
+                            ALPHA_REPLICA,
+                            Duration.ofSeconds(2));
 
             assertThat(decide(state, new VmInput.BackOffElapsed(EPOCH_7)).actions())
                     .containsExactly(
@@ -178,7 +189,9 @@ class VmRecoveryTest {
         void restartsInPlaceWhenNoOtherServerHasUpToDateDisks() {
             var state =
                     new BackingOff(
-                            lockstepVm().withConsecutiveFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
+                            lockstepVm().withConsecutiveFailures(9),
+                            ALPHA_REPLICA,
+                            Duration.ofSeconds(30));
 
             assertThat(decide(state, new VmInput.BackOffElapsed(EPOCH_7)).actions())
                     .containsExactly(
@@ -190,7 +203,9 @@ class VmRecoveryTest {
         void backoffEndsEarlyOnlyWhenOwnServerIsLost() {
             var state =
                     new BackingOff(
-                            vmThatShouldRun().withConsecutiveFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
+                            vmThatShouldRun().withConsecutiveFailures(2),
+                            ALPHA_REPLICA,
+                            Duration.ofSeconds(1));
 
             assertThat(decide(state, ONLY_BETA_UP, alphaLost()).actions())
                     .containsExactly(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
@@ -242,7 +257,8 @@ class VmRecoveryTest {
 
             var afterSecondPanic = afterPanic(vmThatShouldRun().withConsecutiveFailures(1));
             assertThat(decide(afterSecondPanic, alphaReplicaGone(Cause.STOPPED)).actions())
-                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_7));
+                    .containsExactly(
+                            new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_7));
         }
     }
 
@@ -342,7 +358,10 @@ class VmRecoveryTest {
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    NOW, ALPHA_REPLICA, "QEMU exited: detail", true),
+                                                    NOW,
+                                                    ALPHA_REPLICA,
+                                                    "QEMU exited: detail",
+                                                    true),
                                             new VmEvent.VmStopped(NOW)),
                                     List.of(new VmAction.Release(ALPHA, EPOCH_7))));
         }

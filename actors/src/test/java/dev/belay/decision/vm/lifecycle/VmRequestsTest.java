@@ -41,7 +41,8 @@ class VmRequestsTest {
     }
 
     private static void assertIgnored(VmState state, VmInput input) {
-        assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, input)).isInstanceOf(Ignored.class);
+        assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, input))
+                .isInstanceOf(Ignored.class);
     }
 
     @Test
@@ -65,19 +66,28 @@ class VmRequestsTest {
     @Test
     void gracefulStopAbortsSyncFirst() {
         var syncing =
-                new Syncing(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+                new Syncing(
+                        lockstepVm().withGrantedEpoch(EPOCH_8),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA,
+                        SyncStage.DISKS,
+                        0);
 
         assertThat(decideActions(syncing, GRACEFUL_STOP))
                 .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
-        assertThat(decideActions(syncing, FORCED_STOP)).containsExactly(KILL_SECONDARY, KILL_PRIMARY);
+        assertThat(decideActions(syncing, FORCED_STOP))
+                .containsExactly(KILL_SECONDARY, KILL_PRIMARY);
     }
 
     @Test
     void forcedStopDoesNotWaitForLockstepPairToSplit() {
-        var goingSolo = new GoingSolo(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
+        var goingSolo =
+                new GoingSolo(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
         var stopPending =
                 new GoingSolo(
-                        lockstepVm().withGrantedEpoch(EPOCH_8).withDesiredState(DesiredState.STOPPED, false),
+                        lockstepVm()
+                                .withGrantedEpoch(EPOCH_8)
+                                .withDesiredState(DesiredState.STOPPED, false),
                         ALPHA_REPLICA,
                         BETA_REPLICA);
 

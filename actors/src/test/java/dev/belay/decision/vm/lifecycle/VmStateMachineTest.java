@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.EPOCH_6;
@@ -11,16 +10,17 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.INCARNATION_3;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -172,7 +172,10 @@ class VmStateMachineTest {
 
         @Test
         void ignoresStartReportForEarlierEpoch() {
-            assertThat(decide(starting, new VmInput.ReplicaStarted(STALE_REPLICA_ID, "", List.of())))
+            assertThat(
+                            decide(
+                                    starting,
+                                    new VmInput.ReplicaStarted(STALE_REPLICA_ID, "", List.of())))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -201,7 +204,8 @@ class VmStateMachineTest {
 
         @Test
         void backsOffAfterRepeatedFailuresEvenIfAnotherServerIsEligible() {
-            var failedRepeatedly = new Starting(vmThatShouldRun().withConsecutiveFailures(3), ALPHA_REPLICA);
+            var failedRepeatedly =
+                    new Starting(vmThatShouldRun().withConsecutiveFailures(3), ALPHA_REPLICA);
             assertThat(
                             decide(
                                     failedRepeatedly,
@@ -252,7 +256,9 @@ class VmStateMachineTest {
         void waitsForFencingWhenServerIsLost() {
             var decision =
                     (Accepted<VmEvent, VmAction>)
-                            decide(RUNNING, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
+                            decide(
+                                    RUNNING,
+                                    new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
 
             assertThat(decision.actions())
                     .containsExactly(new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
@@ -334,7 +340,10 @@ class VmStateMachineTest {
 
         @Test
         void fencingProofAlsoCoversEarlierIncarnations() {
-            var decision = decide(failingOver, new VmInput.FenceProved(ALPHA, INCARNATION_3, LEASE_EXPIRY_PROOF));
+            var decision =
+                    decide(
+                            failingOver,
+                            new VmInput.FenceProved(ALPHA, INCARNATION_3, LEASE_EXPIRY_PROOF));
 
             assertThat(decision).isInstanceOf(Accepted.class);
         }
@@ -346,7 +355,10 @@ class VmStateMachineTest {
             var state = applyEvents(failingOver, stopDecision.events());
             var proofDecision =
                     (Accepted<VmEvent, VmAction>)
-                            decide(state, new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
+                            decide(
+                                    state,
+                                    new VmInput.FenceProved(
+                                            ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
 
             assertThat(stopDecision.actions()).isEmpty();
             assertThat(applyEvents(state, proofDecision.events())).isInstanceOf(Stopped.class);
@@ -356,7 +368,10 @@ class VmStateMachineTest {
     @Nested
     class WhenBackingOff {
         private final VmState backingOff =
-                new BackingOff(vmThatShouldRun().withConsecutiveFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
+                new BackingOff(
+                        vmThatShouldRun().withConsecutiveFailures(2),
+                        ALPHA_REPLICA,
+                        Duration.ofSeconds(1));
 
         @Test
         void restartsWhenBackoffElapses() {
@@ -367,7 +382,9 @@ class VmStateMachineTest {
             assertThat(decision.actions())
                     .containsExactly(
                             new VmAction.StartReplica(
-                                    replicaId(EPOCH_8, ALPHA, INCARNATION_2), SPEC, DiskHistory.NONE));
+                                    replicaId(EPOCH_8, ALPHA, INCARNATION_2),
+                                    SPEC,
+                                    DiskHistory.NONE));
         }
 
         @Test
@@ -393,7 +410,9 @@ class VmStateMachineTest {
         void triesAnotherServerAfterTooManyFailures() {
             var failedRepeatedly =
                     new BackingOff(
-                            vmThatShouldRun().withConsecutiveFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
+                            vmThatShouldRun().withConsecutiveFailures(4),
+                            ALPHA_REPLICA,
+                            Duration.ofSeconds(1));
             var decision =
                     (Accepted<VmEvent, VmAction>)
                             decide(failedRepeatedly, new VmInput.BackOffElapsed(EPOCH_7));

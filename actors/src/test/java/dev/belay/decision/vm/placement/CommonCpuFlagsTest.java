@@ -51,7 +51,9 @@ class CommonCpuFlagsTest {
 
     @Test
     void restoreDropsFlagsThatNoServerSupports() {
-        var backupSpec = VM.withHardware(VM.hardware().withCpuFlagsAndDependencies(List.of("md-clear", "ssbd")));
+        var backupSpec =
+                VM.withHardware(
+                        VM.hardware().withCpuFlagsAndDependencies(List.of("md-clear", "ssbd")));
 
         assertThat(new CommonCpuFlags(backupSpec, List.of(AMD)).restorableFlags())
                 .containsExactly("ssbd");

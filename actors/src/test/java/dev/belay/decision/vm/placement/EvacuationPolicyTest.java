@@ -2,7 +2,6 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -13,15 +12,16 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -86,8 +86,10 @@ class EvacuationPolicyTest {
     private static final VmInput CHECKPOINT_COMPLETED =
             new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false);
 
-    private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, INCARNATION_2, false);
-    private static final ServerView BETA_IN_MAINTENANCE = serverInMaintenance(BETA, INCARNATION_1, false);
+    private static final ServerView ALPHA_IN_MAINTENANCE =
+            serverInMaintenance(ALPHA, INCARNATION_2, false);
+    private static final ServerView BETA_IN_MAINTENANCE =
+            serverInMaintenance(BETA, INCARNATION_1, false);
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
@@ -114,7 +116,11 @@ class EvacuationPolicyTest {
         var server =
                 new ServerState.Live(
                         new ServerState.Server(
-                                ALPHA, INCARNATION_2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
+                                ALPHA,
+                                INCARNATION_2,
+                                "boot",
+                                8192,
+                                Optional.of(Samples.LEASE_TERMS)),
                         Map.of(),
                         FailureHistory.NONE,
                         Optional.empty(),
@@ -171,7 +177,11 @@ class EvacuationPolicyTest {
                     .contains("beta: it is in maintenance", "belay server activate beta");
             assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of((Present) unpaired)))
                     .containsExactly(WEB);
-            assertThat(stateAfter(afterSecondaryTerminates(unpaired, context), BOTH_SERVERS_UP, TICK))
+            assertThat(
+                            stateAfter(
+                                    afterSecondaryTerminates(unpaired, context),
+                                    BOTH_SERVERS_UP,
+                                    TICK))
                     .as("after beta is reactivated")
                     .isInstanceOf(Pairing.class);
         }
@@ -213,7 +223,10 @@ class EvacuationPolicyTest {
         @Test
         void pairsWithThirdServerWhenBothServersAreEvacuated() {
             var context =
-                    context(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, INCARNATION_1, 4096));
+                    context(
+                            ALPHA_IN_MAINTENANCE,
+                            BETA_IN_MAINTENANCE,
+                            upServer(GAMMA, INCARNATION_1, 4096));
             assertThat(evacuationStatus(LOCKSTEP, context).inProgress()).isTrue();
 
             var solo = stateAfter(LOCKSTEP, context, TICK);
@@ -234,7 +247,10 @@ class EvacuationPolicyTest {
         @Test
         void keepsBothReplicasWhenMemoryOfThirdServerIsClaimed() {
             var servers =
-                    List.of(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, INCARNATION_1, 4096));
+                    List.of(
+                            ALPHA_IN_MAINTENANCE,
+                            BETA_IN_MAINTENANCE,
+                            upServer(GAMMA, INCARNATION_1, 4096));
             var context =
                     new VmDecisionContext(
                             NOW,
@@ -289,7 +305,10 @@ class EvacuationPolicyTest {
                     .as("beta is too small for a secondary, but can hold a disk mirror")
                     .isInstanceOf(Pairing.class);
             var mirrored =
-                    lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
+                    lockstepVm()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA);
             var blocked = stateAfter(new Running(mirrored, ALPHA_REPLICA), context, TICK);
 
             assertThat(blocked).isInstanceOf(Running.class);
@@ -311,7 +330,9 @@ class EvacuationPolicyTest {
             assertThat(
                             evacuationStatus(
                                     syncing,
-                                    context(ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB))))
+                                    context(
+                                            ALPHA_IN_MAINTENANCE,
+                                            upServer(BETA, INCARNATION_1, MEMORY_MIB))))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("requires a secondary"));
         }
@@ -406,7 +427,8 @@ class EvacuationPolicyTest {
             var context = context(upServer(ALPHA, INCARNATION_2, 4096), BETA_IN_MAINTENANCE);
 
             assertThat(stateAfter(pairing, context, TICK)).isInstanceOf(Running.class);
-            assertThat(actions(pairing, context, TICK)).contains(new VmAction.Release(BETA, EPOCH_8));
+            assertThat(actions(pairing, context, TICK))
+                    .contains(new VmAction.Release(BETA, EPOCH_8));
         }
     }
 
@@ -416,7 +438,11 @@ class EvacuationPolicyTest {
         private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
         private static final Syncing MIGRATING =
                 new Syncing(
-                        vmThatShouldRun().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
+                        vmThatShouldRun().withGrantedEpoch(EPOCH_8),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA,
+                        SyncStage.MIGRATION,
+                        40);
         private static final VmInput TRANSFER_CONFIRMED =
                 new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
 
@@ -484,7 +510,9 @@ class EvacuationPolicyTest {
         @Test
         void resumesOnSourceWhenTargetIsUnreachableAfterTransfer() {
             var targetUnreachable =
-                    context(ALPHA_IN_MAINTENANCE, Samples.unreachableServer(BETA, INCARNATION_1, false));
+                    context(
+                            ALPHA_IN_MAINTENANCE,
+                            Samples.unreachableServer(BETA, INCARNATION_1, false));
             assertThat(actions(MIGRATING, targetUnreachable, TRANSFER_CONFIRMED))
                     .containsExactly(
                             new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA),
@@ -509,7 +537,10 @@ class EvacuationPolicyTest {
             var refusals = List.of(new PlacementRefusal(BETA, "its disk is full", true));
             var failedRepeatedly =
                     new Running(
-                            vmThatShouldRun().withGrantedEpoch(EPOCH_8).withPairingAttempts(50, refusals), ALPHA_REPLICA);
+                            vmThatShouldRun()
+                                    .withGrantedEpoch(EPOCH_8)
+                                    .withPairingAttempts(50, refusals),
+                            ALPHA_REPLICA);
             assertThat(
                             stateAfter(
                                     failedRepeatedly,
@@ -522,7 +553,10 @@ class EvacuationPolicyTest {
                     .matches(status -> status.reason().contains("--restart-vms"));
             var failedOnce =
                     new Running(
-                            vmThatShouldRun().withGrantedEpoch(EPOCH_8).withPairingAttempts(1, refusals), ALPHA_REPLICA);
+                            vmThatShouldRun()
+                                    .withGrantedEpoch(EPOCH_8)
+                                    .withPairingAttempts(1, refusals),
+                            ALPHA_REPLICA);
             assertThat(evacuationStatus(failedOnce, EVACUATING_ALPHA))
                     .matches(VmEvacuationStatus::inProgress);
             assertThat(stateAfter(failedRepeatedly, EVACUATING_ALPHA_WITH_RESTART, TICK))
@@ -537,7 +571,8 @@ class EvacuationPolicyTest {
                     new Running(vmThatShouldRun().withPairingAttempts(5, refusals), ALPHA_REPLICA);
             assertThat(stateAfter(failedRepeatedly, BOTH_SERVERS_UP, TICK))
                     .isEqualTo(new Running(vmThatShouldRun(), ALPHA_REPLICA));
-            assertThat(VmStateMachine.decide(RUNNING, BOTH_SERVERS_UP, TICK)).isInstanceOf(Ignored.class);
+            assertThat(VmStateMachine.decide(RUNNING, BOTH_SERVERS_UP, TICK))
+                    .isInstanceOf(Ignored.class);
         }
     }
 
@@ -607,7 +642,11 @@ class EvacuationPolicyTest {
                     .matches(VmEvacuationStatus::inProgress)
                     .matches(status -> status.reason().contains("reserving memory on server beta"));
 
-            var starting = stateAfter(placing, RESTART_ALLOWED, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8));
+            var starting =
+                    stateAfter(
+                            placing,
+                            RESTART_ALLOWED,
+                            new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8));
             assertThat(evacuationStatus((Present) starting, RESTART_ALLOWED))
                     .matches(VmEvacuationStatus::inProgress)
                     .matches(status -> status.reason().contains("starting on server beta"));
@@ -635,15 +674,19 @@ class EvacuationPolicyTest {
         void reportsBlockedAfterRepeatedStartFailures() {
             var vm = Samples.vmInFailover();
             var fewFailures =
-                    new BackingOff(vm.withConsecutiveFailures(3), BETA_REPLICA, Duration.ofSeconds(2));
+                    new BackingOff(
+                            vm.withConsecutiveFailures(3), BETA_REPLICA, Duration.ofSeconds(2));
             var manyFailures =
-                    new BackingOff(vm.withConsecutiveFailures(4), BETA_REPLICA, Duration.ofSeconds(4));
+                    new BackingOff(
+                            vm.withConsecutiveFailures(4), BETA_REPLICA, Duration.ofSeconds(4));
 
             assertThat(evacuationStatus(fewFailures, RESTART_ALLOWED).inProgress()).isTrue();
             assertThat(evacuationStatus(manyFailures, RESTART_ALLOWED))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("Failed 4 times"));
-            assertThat(evacuationStatuses(new Waiting(vmThatShouldRun(), List.of()), RESTART_ALLOWED))
+            assertThat(
+                            evacuationStatuses(
+                                    new Waiting(vmThatShouldRun(), List.of()), RESTART_ALLOWED))
                     .as("a VM that never ran on alpha")
                     .isEmpty();
         }

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.EPOCH_8;
@@ -10,13 +9,14 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmThatShouldRun;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -50,10 +50,12 @@ import org.junit.jupiter.api.Test;
  */
 class EvacuationTargetTest {
     private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
-    private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, INCARNATION_2, true);
+    private static final ServerView ALPHA_IN_MAINTENANCE =
+            serverInMaintenance(ALPHA, INCARNATION_2, true);
     private static final VmInput TICK = new VmInput.Tick();
 
-    private static List<VmAction> decideActions(VmState state, VmDecisionContext context, VmInput input) {
+    private static List<VmAction> decideActions(
+            VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
                         instanceof Accepted<VmEvent, VmAction> accepted
                 ? accepted.actions()
@@ -62,7 +64,9 @@ class EvacuationTargetTest {
 
     private static VmDecisionContext contextWithClaim(MemoryClaim claim, ServerView... servers) {
         return new VmDecisionContext(
-                NOW, "witness", new ClusterView(List.of(servers), Optional.empty(), List.of(claim)));
+                NOW,
+                "witness",
+                new ClusterView(List.of(servers), Optional.empty(), List.of(claim)));
     }
 
     private static VmEvacuationStatus evacuationStatus(Running state, ServerView... servers) {
@@ -84,7 +88,8 @@ class EvacuationTargetTest {
                                     contextWithClaim(
                                             claim,
                                             ALPHA_IN_MAINTENANCE,
-                                            upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU)),
+                                            upServer(
+                                                    BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU)),
                                     TICK))
                     .as("%s", claim)
                     .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
@@ -96,7 +101,8 @@ class EvacuationTargetTest {
         var stopping = new Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, true);
         var ownClaim = VmPriority.memoryClaim(stopping, Optional.empty()).orElseThrow();
         var context =
-                contextWithClaim(ownClaim, ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB));
+                contextWithClaim(
+                        ownClaim, ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB));
 
         assertThat(
                         decideActions(
@@ -129,7 +135,10 @@ class EvacuationTargetTest {
     void rejectsTargetWithoutDiskCopy() {
         var mirrored =
                 new Running(
-                        vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                        vmWithMirroredDisk()
+                                .withGrantedEpoch(EPOCH_8)
+                                .withMirror(BETA_REPLICA)
+                                .withUpToDateDisksOn(ALPHA),
                         ALPHA_REPLICA);
         var context =
                 context(

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.EPOCH_7;
@@ -10,13 +9,14 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.QEMU;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmThatShouldRun;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -70,7 +70,8 @@ class FailoverCandidatesTest {
                     List.of(),
                     Map.of(WEB, "This server has no bridge 'br7'."));
 
-    private static List<VmName> vmsThatCouldFailOverTo(dev.belay.model.ServerName server, Present... vms) {
+    private static List<VmName> vmsThatCouldFailOverTo(
+            dev.belay.model.ServerName server, Present... vms) {
         return FailoverCandidates.of(server, List.of(vms)).stream()
                 .map(candidate -> candidate.spec().name())
                 .toList();
@@ -92,22 +93,28 @@ class FailoverCandidatesTest {
         assertThat(
                         vmsThatCouldFailOverTo(
                                 ALPHA,
-                                new BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1))))
+                                new BackingOff(
+                                        vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1))))
                 .containsExactly(WEB);
-        assertThat(vmsThatCouldFailOverTo(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED))))
+        assertThat(
+                        vmsThatCouldFailOverTo(
+                                BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED))))
                 .isEmpty();
         assertThat(
                         vmsThatCouldFailOverTo(
                                 BETA,
                                 new Running(
-                                        vmWithMirroredDisk().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
+                                        vmWithMirroredDisk().withUpToDateDisksOn(ALPHA),
+                                        ALPHA_REPLICA)))
                 .as("beta has no copy of the disks")
                 .isEmpty();
         assertThat(
                         vmsThatCouldFailOverTo(
                                 BETA,
                                 new VmState.Lockstep(
-                                        lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
+                                        lockstepVm()
+                                                .withGrantedEpoch(EPOCH_8)
+                                                .withUpToDateDisksOn(ALPHA, BETA),
                                         ALPHA_REPLICA,
                                         BETA_REPLICA)))
                 .as("beta already runs the secondary")
@@ -147,7 +154,9 @@ class FailoverCandidatesTest {
 
         assertThat(
                         VmStateMachine.decide(
-                                new Waiting(vmThatShouldRun(), List.of()), context, new VmInput.Tick()))
+                                new Waiting(vmThatShouldRun(), List.of()),
+                                context,
+                                new VmInput.Tick()))
                 .isInstanceOfSatisfying(
                         Decision.Accepted.class,
                         accepted ->
@@ -167,11 +176,14 @@ class FailoverCandidatesTest {
     void doesNotRenewReservationOnNewIncarnation() {
         var reserve = new VmAction.Reserve(ALPHA, EPOCH_7, MEMORY_MIB);
 
-        assertThat(VmPendingActions.pendingActions(RUNNING_ON_ALPHA, context(upServer(ALPHA, INCARNATION_2, 0))::view))
+        assertThat(
+                        VmPendingActions.pendingActions(
+                                RUNNING_ON_ALPHA, context(upServer(ALPHA, INCARNATION_2, 0))::view))
                 .contains(reserve);
         assertThat(
                         VmPendingActions.pendingActions(
-                                RUNNING_ON_ALPHA, context(upServer(ALPHA, Samples.INCARNATION_3, 0))::view))
+                                RUNNING_ON_ALPHA,
+                                context(upServer(ALPHA, Samples.INCARNATION_3, 0))::view))
                 .doesNotContain(reserve)
                 .contains(new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
     }
@@ -180,10 +192,12 @@ class FailoverCandidatesTest {
     void reportsLastFailureUntilNextStart() {
         VmState backingOff =
                 VmEventHandler.apply(
-                        RUNNING_ON_ALPHA, new VmEvent.StartFailed(NOW, ALPHA_REPLICA, "no base.img", true));
+                        RUNNING_ON_ALPHA,
+                        new VmEvent.StartFailed(NOW, ALPHA_REPLICA, "no base.img", true));
         backingOff =
                 VmEventHandler.apply(
-                        backingOff, new VmEvent.BackOffBegan(NOW, ALPHA_REPLICA, Duration.ofSeconds(2)));
+                        backingOff,
+                        new VmEvent.BackOffBegan(NOW, ALPHA_REPLICA, Duration.ofSeconds(2)));
         assertThat(VmExplanation.of(backingOff, context().view()))
                 .contains("Failed on server alpha", "no base.img", " 2 s");
 

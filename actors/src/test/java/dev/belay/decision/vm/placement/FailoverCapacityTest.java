@@ -38,7 +38,8 @@ class FailoverCapacityTest {
         return new Running(vm, new ReplicaId(spec.name(), EPOCH_7, ALPHA, INCARNATION_2));
     }
 
-    private static ClusterView viewAfterCapacityCheck(List<Present> vms, ServerView... otherServers) {
+    private static ClusterView viewAfterCapacityCheck(
+            List<Present> vms, ServerView... otherServers) {
         var servers = new java.util.ArrayList<>(List.of(otherServers));
         servers.add(upServer(ALPHA, INCARNATION_2, 0));
         var view = context(servers.toArray(ServerView[]::new)).view();
@@ -47,7 +48,8 @@ class FailoverCapacityTest {
 
     @Test
     void lowestPriorityVmIsDegradedWhenMemoryIsShort() {
-        var view = viewAfterCapacityCheck(List.of(WEB, MAIL, DB), upServer(BETA, INCARNATION_1, 4096));
+        var view =
+                viewAfterCapacityCheck(List.of(WEB, MAIL, DB), upServer(BETA, INCARNATION_1, 4096));
 
         assertThat(view.shortages())
                 .containsOnlyKeys(WEB.vm().spec().name())
@@ -72,7 +74,8 @@ class FailoverCapacityTest {
     @Test
     void vmThatFitsNowhereConsumesNoCapacity() {
         var hugeVm = runningOnAlpha("huge", 8000, 99);
-        var view = viewAfterCapacityCheck(List.of(hugeVm, WEB), upServer(BETA, INCARNATION_1, 1024));
+        var view =
+                viewAfterCapacityCheck(List.of(hugeVm, WEB), upServer(BETA, INCARNATION_1, 1024));
 
         assertThat(view.shortages()).isEmpty();
         assertThat(VmExplanation.of(hugeVm, view)).contains("beta: only 1024 MiB");

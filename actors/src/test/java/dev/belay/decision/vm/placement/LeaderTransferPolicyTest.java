@@ -6,8 +6,8 @@ import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.vm.placement.LeaderTransferPolicy.Voter;
@@ -111,7 +111,11 @@ class LeaderTransferPolicyTest {
                         0);
         var withoutCandidate = almostStable.poll(ALPHA, List.of(serverWithCost(ALPHA, 0), WITNESS));
         assertThat(withoutCandidate.transferTo()).isEmpty();
-        assertThat(withoutCandidate.nextPolicy().poll(ALPHA, List.of(serverWithCost(ALPHA, 2), WITNESS)).transferTo())
+        assertThat(
+                        withoutCandidate
+                                .nextPolicy()
+                                .poll(ALPHA, List.of(serverWithCost(ALPHA, 2), WITNESS))
+                                .transferTo())
                 .as("the count of stable polls restarts")
                 .isEmpty();
     }
@@ -195,7 +199,8 @@ class LeaderTransferPolicyTest {
         return pollUntilTransfer(LeaderTransferPolicy.INITIAL);
     }
 
-    private static LeaderTransferPolicy pollAsFollower(LeaderTransferPolicy initialPolicy, int polls) {
+    private static LeaderTransferPolicy pollAsFollower(
+            LeaderTransferPolicy initialPolicy, int polls) {
         var policy = initialPolicy;
         for (int poll = 0; poll < polls; poll++) {
             policy = policy.skipPoll();
@@ -227,13 +232,17 @@ class LeaderTransferPolicyTest {
 
     @Test
     void doesNotTransferToVoterWithEqualCost() {
-        assertThat(transferTargets(100, serverWithCost(ALPHA, 2), serverWithCost(BETA, 2))).isEmpty();
-        assertThat(transferTargets(100, serverWithCost(ALPHA, 0), serverWithCost(BETA, 0), WITNESS)).isEmpty();
+        assertThat(transferTargets(100, serverWithCost(ALPHA, 2), serverWithCost(BETA, 2)))
+                .isEmpty();
+        assertThat(transferTargets(100, serverWithCost(ALPHA, 0), serverWithCost(BETA, 0), WITNESS))
+                .isEmpty();
     }
 
     @Test
     void failureCostIsHighestForLockstepPrimary() {
-        var pair = new VmState.Lockstep(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
+        var pair =
+                new VmState.Lockstep(
+                        lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
         assertThat(LeaderTransferPolicy.failureCost(ALPHA, List.of(pair), false)).isEqualTo(2);
         assertThat(LeaderTransferPolicy.failureCost(BETA, List.of(pair), false)).isEqualTo(1);
         assertThat(LeaderTransferPolicy.failureCost(GAMMA, List.of(pair), false)).isZero();

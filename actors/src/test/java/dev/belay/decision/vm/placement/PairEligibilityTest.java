@@ -2,7 +2,6 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.EPOCH_8;
@@ -10,6 +9,7 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.OLDER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
 import static dev.belay.decision.Samples.applyEvents;
@@ -52,7 +52,10 @@ class PairEligibilityTest {
      */
     private static final Running MIRRORED =
             new Running(
-                    lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    lockstepVm()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
 
     private static Decision<VmEvent, VmAction> decideOnTick(Running state, ServerView... servers) {
@@ -92,7 +95,10 @@ class PairEligibilityTest {
 
     private static ServerView serverWithCpu(ServerName name, String details) {
         return upServer(
-                name, INCARNATION_1, 8192, qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
+                name,
+                INCARNATION_1,
+                8192,
+                qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
     }
 
     @Test
@@ -103,9 +109,13 @@ class PairEligibilityTest {
         var withoutScaling = serverWithCpu(new ServerName("gamma"), "TSC 2400000 kHz");
         var migration = PairPurpose.MIGRATION;
 
-        assertThat(PairEligibility.compatibilityRefusal(spec, migration, withSlowerTsc, withScaling))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, migration, withSlowerTsc, withScaling))
                 .isEmpty();
-        assertThat(PairEligibility.compatibilityRefusal(spec, migration, withScaling, withSlowerTsc))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, migration, withScaling, withSlowerTsc))
                 .isPresent();
         assertThat(
                         PairEligibility.compatibilityRefusal(
@@ -134,7 +144,9 @@ class PairEligibilityTest {
     void targetMustSupportVmCpuFlags() {
         var spec =
                 VmSpec.of(new VmName("web"), 64)
-                        .withHardware(Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(List.of("pcid", "ssbd")));
+                        .withHardware(
+                                Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(
+                                        List.of("pcid", "ssbd")));
         var source = serverWithCpu(ALPHA, "flags pcid ssbd md-clear");
 
         assertThat(
@@ -158,7 +170,8 @@ class PairEligibilityTest {
     void rejectsServerWithDifferentQemuVersion() {
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU)))
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU)))
                 .contains("beta: has QEMU 9.2.0 but alpha has 11.1.3");
     }
 
@@ -184,9 +197,13 @@ class PairEligibilityTest {
                         8192,
                         new QemuInfo("11.2.0", "pc", "kvm", "host", Optional.empty()));
 
-        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, source, patchUpgrade))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.MIGRATION, source, patchUpgrade))
                 .isEmpty();
-        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, source, minorUpgrade))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.MIGRATION, source, minorUpgrade))
                 .isPresent();
     }
 
@@ -198,17 +215,27 @@ class PairEligibilityTest {
         var olderServer = upServer(ALPHA, INCARNATION_2, 8192);
         var newerServer = upServer(BETA, INCARNATION_1, 8192, newerQemu);
 
-        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, olderServer, newerServer))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.MIGRATION, olderServer, newerServer))
                 .isEmpty();
-        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, newerServer, olderServer))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.MIGRATION, newerServer, olderServer))
                 .isPresent();
-        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.LOCKSTEP, olderServer, newerServer))
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.LOCKSTEP, olderServer, newerServer))
                 .isPresent();
     }
 
     @Test
     void fallsBackToMirrorOnServerWithDifferentQemu() {
-        assertThat(decideOnTick(RUNNING, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU)))
+        assertThat(
+                        decideOnTick(
+                                RUNNING,
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU)))
                 .isEqualTo(
                         Samples.accepted(
                                 List.of(
@@ -228,7 +255,11 @@ class PairEligibilityTest {
     void abortsMirrorSyncWhenLockstepBecomesPossible() {
         var syncing =
                 new Syncing(
-                        lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
+                        lockstepVm().withGrantedEpoch(EPOCH_8),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA,
+                        SyncStage.MIRROR,
+                        40);
         var incompatibleBeta = upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU);
         var tick = new VmInput.Tick();
         assertThat(
@@ -238,7 +269,10 @@ class PairEligibilityTest {
                                 tick))
                 .isInstanceOf(Ignored.class);
         var context =
-                context(upServer(ALPHA, INCARNATION_2, 8192), incompatibleBeta, upServer(GAMMA, INCARNATION_1, 8192));
+                context(
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        incompatibleBeta,
+                        upServer(GAMMA, INCARNATION_1, 8192));
         assertThat(VmStateMachine.decide(syncing, context, tick))
                 .isInstanceOfSatisfying(
                         Accepted.class,
@@ -266,7 +300,8 @@ class PairEligibilityTest {
         var betaQemu = qemuWith("pc-q35-11.1", QEMU.accelerator(), QEMU.cpu());
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, betaQemu)))
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, 8192, betaQemu)))
                 .contains("pc-q35-11.1 but alpha uses pc-i440fx-11.1");
     }
 
@@ -275,7 +310,8 @@ class PairEligibilityTest {
         var betaQemu = qemuWith(QEMU.machine(), "tcg", QEMU.cpu());
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, betaQemu)))
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, 8192, betaQemu)))
                 .contains("beta: uses accelerator tcg but alpha uses kvm");
     }
 
@@ -300,7 +336,11 @@ class PairEligibilityTest {
         assertThat(
                         refusalExplanation(
                                 upServer(ALPHA, INCARNATION_2, 8192),
-                                upServer(BETA, INCARNATION_1, 8192, unverifiedQemu("self-test failed"))))
+                                upServer(
+                                        BETA,
+                                        INCARNATION_1,
+                                        8192,
+                                        unverifiedQemu("self-test failed"))))
                 .contains("beta: self-test failed");
     }
 
@@ -312,7 +352,11 @@ class PairEligibilityTest {
     void rejectsSourceWithUnverifiedQemu() {
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, INCARNATION_2, 8192, unverifiedQemu("self-test failed")),
+                                upServer(
+                                        ALPHA,
+                                        INCARNATION_2,
+                                        8192,
+                                        unverifiedQemu("self-test failed")),
                                 upServer(BETA, INCARNATION_1, 8192)))
                 .contains("alpha: the VM is running there, but self-test failed");
     }

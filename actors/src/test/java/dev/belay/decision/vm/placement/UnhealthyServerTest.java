@@ -2,7 +2,6 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
@@ -12,14 +11,15 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.NO_CARRIER;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -84,7 +84,12 @@ class UnhealthyServerTest {
             context(UNHEALTHY_ALPHA, HEALTHY_BETA);
     private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
     private static final Syncing MIGRATING =
-            new Syncing(vmThatShouldRun().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
+            new Syncing(
+                    vmThatShouldRun().withGrantedEpoch(EPOCH_8),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA,
+                    SyncStage.MIGRATION,
+                    40);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
                     lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
@@ -179,7 +184,8 @@ class UnhealthyServerTest {
         assertThat(actions(MIGRATING, BOTH_SERVERS_UP, TICK))
                 .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         var migrated = new Running(vmThatShouldRun().withGrantedEpoch(EPOCH_8), BETA_REPLICA);
-        assertThat(VmStateMachine.decide(migrated, BOTH_SERVERS_UP, TICK)).isInstanceOf(Ignored.class);
+        assertThat(VmStateMachine.decide(migrated, BOTH_SERVERS_UP, TICK))
+                .isInstanceOf(Ignored.class);
     }
 
     @Test
@@ -211,7 +217,9 @@ class UnhealthyServerTest {
     @Test
     void allowsSecondaryOnUnhealthyServerAsLastResort() {
         var context =
-                context(upServer(ALPHA, INCARNATION_2, 8192), withComponents(HEALTHY_BETA, FAILED_MEMORY));
+                context(
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        withComponents(HEALTHY_BETA, FAILED_MEMORY));
         assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
         assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK))
                 .isInstanceOf(Pairing.class);
@@ -233,7 +241,8 @@ class UnhealthyServerTest {
         var degradedDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
         var context =
                 context(
-                        withComponents(upServer(ALPHA, INCARNATION_2, 8192), degradedDrive, FAILED_MEMORY),
+                        withComponents(
+                                upServer(ALPHA, INCARNATION_2, 8192), degradedDrive, FAILED_MEMORY),
                         HEALTHY_BETA);
 
         var pairing = (Pairing) stateAfter(mirrored, context, TICK);
@@ -298,7 +307,8 @@ class UnhealthyServerTest {
                 .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
         assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryRequest))
-                .as("the primary's request is granted, because its output may be blocked until then")
+                .as(
+                        "the primary's request is granted, because its output may be blocked until then")
                 .isEqualTo(ALPHA_REPLICA);
     }
 
@@ -309,7 +319,10 @@ class UnhealthyServerTest {
     @Test
     void doesNotCreateCopyOnFailedDisk() {
         var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "not responding");
-        var context = context(upServer(ALPHA, INCARNATION_2, 8192), withComponents(HEALTHY_BETA, failedDisk));
+        var context =
+                context(
+                        upServer(ALPHA, INCARNATION_2, 8192),
+                        withComponents(HEALTHY_BETA, failedDisk));
         assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK))
                 .isInstanceOfSatisfying(
                         Running.class,

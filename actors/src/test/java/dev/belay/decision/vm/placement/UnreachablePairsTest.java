@@ -54,7 +54,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 class UnreachablePairsTest {
     private static final VmName WEB = new VmName("web");
     private static final ReplicaId PRIMARY = new ReplicaId(WEB, new Epoch(7), ALPHA, INCARNATION_2);
-    private static final ReplicaId SECONDARY = new ReplicaId(WEB, new Epoch(8), BETA, INCARNATION_1);
+    private static final ReplicaId SECONDARY =
+            new ReplicaId(WEB, new Epoch(8), BETA, INCARNATION_1);
     private static final Vm VM =
             Vm.create(Samples.LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE)
                     .withGrantedEpoch(new Epoch(8))
@@ -165,7 +166,8 @@ class UnreachablePairsTest {
                         VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
                         SECONDARY,
                         PRIMARY);
-        takingOver = stateAfter(takingOver, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
+        takingOver =
+                stateAfter(takingOver, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         takingOver = stateAfter(takingOver, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
         assertThat(((GoingSolo) takingOver).vm().terminatingReplicas()).containsExactly(PRIMARY);
         var state = stateAfter(takingOver, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
@@ -210,7 +212,9 @@ class UnreachablePairsTest {
         assertThat(hostsOnlyUnreachablePairs(new GoingSolo(VM, PRIMARY, SECONDARY), _ -> true))
                 .isFalse();
         var staleReplicaId = new ReplicaId(WEB, new Epoch(7), ALPHA, INCARNATION_1);
-        assertThat(hostsOnlyUnreachablePairs(new Lockstep(VM, staleReplicaId, SECONDARY), _ -> true))
+        assertThat(
+                        hostsOnlyUnreachablePairs(
+                                new Lockstep(VM, staleReplicaId, SECONDARY), _ -> true))
                 .isFalse();
         var emptyServer =
                 new ServerState.Live(
@@ -275,7 +279,14 @@ class UnreachablePairsTest {
     void defersFencingUntilOperatorConfirmsPowerOff() {
         var serverLost =
                 new ServerInput.Lost(
-                        INCARNATION_2, List.of(), 1, 4, true, true, ServerInput.FencingMode.AT_ONCE, 1);
+                        INCARNATION_2,
+                        List.of(),
+                        1,
+                        4,
+                        true,
+                        true,
+                        ServerInput.FencingMode.AT_ONCE,
+                        1);
         assertThat(ServerStateMachine.decide(ALPHA, ALPHA_STATE, Instant.EPOCH, serverLost))
                 .isInstanceOf(Ignored.class);
         var confirmOff = new ServerInput.ConfirmOff(INCARNATION_2, false);

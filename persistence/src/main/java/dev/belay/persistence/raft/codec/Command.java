@@ -11,10 +11,11 @@ import java.util.UUID;
 public sealed interface Command {
     /**
      * Atomically stores events of one entity.
+     *
      * @param writer identifies the writing entity instance, for diagnostics
      * @param inHistory whether the events also appear in the history, the ordered list of all
-     * entities' events. The sender decides this, because voters running different versions might
-     * decide differently.
+     *     entities' events. The sender decides this, because voters running different versions
+     *     might decide differently.
      */
     record Append(
             String persistenceId,
@@ -41,8 +42,9 @@ public sealed interface Command {
 
     /**
      * Requests permission to found (create) a new Pekko cluster.
+     *
      * @param requireAllVoters whether all voters, rather than a majority, must have restarted since
-     * the previous cluster was founded
+     *     the previous cluster was founded
      */
     record FoundCluster(String node, UUID runId, boolean requireAllVoters) implements Command {}
 

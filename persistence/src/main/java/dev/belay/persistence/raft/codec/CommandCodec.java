@@ -26,8 +26,10 @@ public final class CommandCodec {
     private static final int SAVE_SNAPSHOT = 3;
     private static final int DELETE_SNAPSHOTS = 4;
     private static final int RECORD_BOOT = 5;
+
     /** The command that establishes a new cluster. */
     private static final int FOUND_CLUSTER = 6;
+
     private static final int RECORD_JOIN = 7;
     private static final int REGISTER_VOTER = 8;
     private static final int READMIT_VOTER = 9;
@@ -50,8 +52,16 @@ public final class CommandCodec {
             case Command.Append append -> write(out.u8(APPEND), append);
             case Command.DeleteTo(var persistenceId, var sequenceNr) ->
                     out.u8(DELETE_TO).text(persistenceId).i64(sequenceNr);
-            case Command.SaveSnapshot(var persistenceId, var sequenceNr, var timestamp, var bytes) ->
-                    out.u8(SAVE_SNAPSHOT).text(persistenceId).i64(sequenceNr).i64(timestamp).bytes(bytes);
+            case Command.SaveSnapshot(
+                            var persistenceId,
+                            var sequenceNr,
+                            var timestamp,
+                            var bytes) ->
+                    out.u8(SAVE_SNAPSHOT)
+                            .text(persistenceId)
+                            .i64(sequenceNr)
+                            .i64(timestamp)
+                            .bytes(bytes);
             case Command.DeleteSnapshots(var persistenceId, var range) ->
                     write(out.u8(DELETE_SNAPSHOTS).text(persistenceId), range);
             case Command.RecordBoot(var node, var runId) ->

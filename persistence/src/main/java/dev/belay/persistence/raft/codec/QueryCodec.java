@@ -23,8 +23,14 @@ public final class QueryCodec {
         var out = new WireWriter().u8(FORMAT_VERSION);
         switch (query) {
             case Query.Events(var persistenceId, var from, var to, var maxEvents, var maxBytes) ->
-                    out.u8(EVENTS).text(persistenceId).i64(from).i64(to).i32(maxEvents).i32(maxBytes);
-            case Query.HighestSequenceNr(var persistenceId) -> out.u8(HIGHEST_SEQUENCE_NR).text(persistenceId);
+                    out.u8(EVENTS)
+                            .text(persistenceId)
+                            .i64(from)
+                            .i64(to)
+                            .i32(maxEvents)
+                            .i32(maxBytes);
+            case Query.HighestSequenceNr(var persistenceId) ->
+                    out.u8(HIGHEST_SEQUENCE_NR).text(persistenceId);
             case Query.LoadSnapshot(var persistenceId, var range) ->
                     CommandCodec.write(out.u8(LOAD_SNAPSHOT).text(persistenceId), range);
             case Query.RenewLease(var server, var incarnation) ->
@@ -41,7 +47,8 @@ public final class QueryCodec {
         var in = new WireReader(bytes);
         int version = in.u8();
         if (version != FORMAT_VERSION) {
-            throw new MalformedException("Expected version " + FORMAT_VERSION + ", but got " + version);
+            throw new MalformedException(
+                    "Expected version " + FORMAT_VERSION + ", but got " + version);
         }
         int code = in.u8();
         Query query =

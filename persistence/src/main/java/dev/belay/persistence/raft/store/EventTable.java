@@ -138,7 +138,8 @@ final class EventTable {
         }
         var events = store.map(Table.EVENTS);
         var lastKey = Table.entityKey(query.persistenceId(), query.to());
-        var cursor = events.cursor(Table.entityKey(query.persistenceId(), Math.max(0, query.from())));
+        var cursor =
+                events.cursor(Table.entityKey(query.persistenceId(), Math.max(0, query.from())));
         int totalBytes = 0;
         while (results.size() < query.maxEvents()
                 && totalBytes < query.maxBytes()

@@ -146,7 +146,9 @@ public final class JournalLogic {
                     new JournalReply.VoterRegistration(voterTable.registration(voter));
             case Query.Status() ->
                     new JournalReply.Status(
-                            events.newestOffset(), clusterFormation.generation(), versionTable.version());
+                            events.newestOffset(),
+                            clusterFormation.generation(),
+                            versionTable.version());
         };
     }
 

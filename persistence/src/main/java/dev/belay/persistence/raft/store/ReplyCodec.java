@@ -63,11 +63,14 @@ public final class ReplyCodec {
             case JournalReply.Snapshot(var sequenceNr, var timestamp, var bytes) ->
                     out.u8(SNAPSHOT).i64(sequenceNr).i64(timestamp).bytes(bytes);
             case JournalReply.NoSnapshot() -> out.u8(NO_SNAPSHOT);
-            case JournalReply.Lease(var verdict) -> out.u8(LEASE).u8(LEASE_VERDICTS.indexOf(verdict));
+            case JournalReply.Lease(var verdict) ->
+                    out.u8(LEASE).u8(LEASE_VERDICTS.indexOf(verdict));
             case JournalReply.History(var entries) -> {
                 out.u8(HISTORY).i32(entries.size());
                 entries.forEach(entry ->
-                        writeEvent(out.i64(entry.offset()).text(entry.persistenceId()), entry.event()));
+                        writeEvent(
+                                out.i64(entry.offset()).text(entry.persistenceId()),
+                                entry.event()));
             }
             case JournalReply.Status(var newestOffset, var generation, var version) -> {
                 boolean isFirstVersion = version == ClusterVersion.FIRST;

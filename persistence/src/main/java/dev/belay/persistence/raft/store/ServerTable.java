@@ -88,7 +88,8 @@ final class ServerTable {
     private static Optional<String> findRefusal(JournalGuard guard, ServerRow serverRow) {
         return switch (guard) {
             case Grants(var _, var incarnation) when serverRow.isSuspect(incarnation.value()) ->
-                    refusalIfNotCurrent(serverRow, incarnation).or(() -> Optional.of(" is doubted"));
+                    refusalIfNotCurrent(serverRow, incarnation)
+                            .or(() -> Optional.of(" is doubted"));
             case Grants(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
             case Suspects(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
             case Trusts(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
@@ -102,7 +103,8 @@ final class ServerTable {
         };
     }
 
-    private static Optional<String> refusalIfNotCurrent(ServerRow serverRow, Incarnation incarnation) {
+    private static Optional<String> refusalIfNotCurrent(
+            ServerRow serverRow, Incarnation incarnation) {
         if (serverRow.isFenced(incarnation.value())) {
             return Optional.of(" is fenced up to #" + serverRow.fencedUpTo());
         }
@@ -122,7 +124,9 @@ final class ServerTable {
             case Grants _ -> serverRow;
             case Admits(var _, var incarnation) ->
                     new ServerRow(
-                            incarnation.value(), serverRow.fencedUpTo(), serverRow.suspectIncarnation());
+                            incarnation.value(),
+                            serverRow.fencedUpTo(),
+                            serverRow.suspectIncarnation());
             case Fences(var _, var incarnation) ->
                     new ServerRow(
                             serverRow.admittedIncarnation(),
@@ -130,14 +134,20 @@ final class ServerTable {
                             serverRow.suspectIncarnation());
             case Suspects(var _, var incarnation) ->
                     new ServerRow(
-                            serverRow.admittedIncarnation(), serverRow.fencedUpTo(), incarnation.value());
-            case Trusts _ -> new ServerRow(serverRow.admittedIncarnation(), serverRow.fencedUpTo(), 0);
+                            serverRow.admittedIncarnation(),
+                            serverRow.fencedUpTo(),
+                            incarnation.value());
+            case Trusts _ ->
+                    new ServerRow(serverRow.admittedIncarnation(), serverRow.fencedUpTo(), 0);
         };
     }
 
     private static byte[] encode(ServerRow serverRow) {
-        var writer = new WireWriter().i64(serverRow.admittedIncarnation()).i64(serverRow.fencedUpTo());
-        return (serverRow.suspectIncarnation() == 0 ? writer : writer.i64(serverRow.suspectIncarnation()))
+        var writer =
+                new WireWriter().i64(serverRow.admittedIncarnation()).i64(serverRow.fencedUpTo());
+        return (serverRow.suspectIncarnation() == 0
+                        ? writer
+                        : writer.i64(serverRow.suspectIncarnation()))
                 .toBytes();
     }
 

@@ -80,8 +80,7 @@ public final class SnapshotExport implements AutoCloseable {
             running = false;
             // Back off after a failure. Otherwise, a full disk would cause another attempt for
             // every new log entry.
-            nextAttempt =
-                    TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
+            nextAttempt = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
         }
     }
 

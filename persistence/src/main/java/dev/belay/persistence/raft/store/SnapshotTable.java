@@ -64,7 +64,8 @@ final class SnapshotTable {
 
     private static boolean isAtOrAboveMinKey(
             String key, String persistenceId, SnapshotRange range) {
-        return key.compareTo(Table.entityKey(persistenceId, Math.max(0, range.minSequenceNr()))) >= 0;
+        return key.compareTo(Table.entityKey(persistenceId, Math.max(0, range.minSequenceNr())))
+                >= 0;
     }
 
     private boolean isInRange(String key, SnapshotRange range) {

@@ -26,6 +26,7 @@ public final class StoreDirectory {
 
     private final Path directory;
     private final Path storeFile;
+
     /**
      * Holds the ID of the boot during which the store was opened. A clean close deletes this file.
      * A marker left over from an earlier boot is taken as a sign of a machine crash.
@@ -75,7 +76,8 @@ public final class StoreDirectory {
         // Recompute the checksum from the snapshot's data. After a restart, Ratis loads its cached
         // checksum from the MD5 file, so comparing the cached value with that file would prove
         // nothing.
-        MD5FileUtil.verifySavedMD5(snapshotFile.toFile(), MD5FileUtil.computeMd5ForFile(snapshotFile.toFile()));
+        MD5FileUtil.verifySavedMD5(
+                snapshotFile.toFile(), MD5FileUtil.computeMd5ForFile(snapshotFile.toFile()));
         SnapshotFile.restore(snapshotFile, storeFile);
     }
 

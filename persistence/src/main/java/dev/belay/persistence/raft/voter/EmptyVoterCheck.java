@@ -86,7 +86,8 @@ public final class EmptyVoterCheck {
 
     private void poll() {
         boolean timedOut = startTime.isOlderThan(RESPONSE_TIMEOUT);
-        decide(client.votersToContact().size(), reports.values(), timedOut).ifPresent(result::complete);
+        decide(client.votersToContact().size(), reports.values(), timedOut)
+                .ifPresent(result::complete);
         if (!result.isDone()) {
             if (timedOut && !hasLoggedWait) {
                 // This is normal while the machines of a new cluster are started one by one.

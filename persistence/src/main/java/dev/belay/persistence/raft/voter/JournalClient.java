@@ -335,7 +335,8 @@ public final class JournalClient implements AutoCloseable {
                 : otherVoters.size() >= votersToContact.size() / 2;
     }
 
-    private boolean isMajorityWithSelf(VoterConfiguration configuration, Set<RaftPeerId> otherVoters) {
+    private boolean isMajorityWithSelf(
+            VoterConfiguration configuration, Set<RaftPeerId> otherVoters) {
         return configuration.isMajority(
                 id -> id.equals(self.toString()) || otherVoters.contains(RaftPeerId.valueOf(id)));
     }
@@ -371,11 +372,15 @@ public final class JournalClient implements AutoCloseable {
      * Reports one voter's freshness counter to another voter. The counter grows while the voter
      * runs and never decreases. If the recipient has a higher value on record, the reported voter's
      * disk was restored to an earlier state (see {@link FreshnessCounters}).
+     *
      * @return the value that the recipient had on record, or 0 if the recipient has no journal or
-     * runs an older version
+     *     runs an older version
      */
-    CompletableFuture<Long> exchangeFreshnessCounter(RaftPeerId recipient, String reportedVoter, long counter) {
-        return send(recipient, VoterRequestHandler.encodeFreshnessCounterReport(reportedVoter, counter))
+    CompletableFuture<Long> exchangeFreshnessCounter(
+            RaftPeerId recipient, String reportedVoter, long counter) {
+        return send(
+                        recipient,
+                        VoterRequestHandler.encodeFreshnessCounterReport(reportedVoter, counter))
                 .handle((response, failure) -> {
                     if (response instanceof VoterResponse.FreshnessCounter(var recordedCounter)) {
                         return recordedCounter;

@@ -77,7 +77,8 @@ public final class JournalStateMachine extends BaseStateMachine {
     private final boolean hasDynamicVoters;
     private final Listener listener;
     private final CachingSnapshotStorage snapshotStorage = new CachingSnapshotStorage();
-    private final SnapshotExport snapshotExport = new SnapshotExport(snapshotStorage, this::onCorruption);
+    private final SnapshotExport snapshotExport =
+            new SnapshotExport(snapshotStorage, this::onCorruption);
 
     /** The store and its related state change only under the write lock. */
     private final ReadWriteLock lock = new ReentrantReadWriteLock();
@@ -175,7 +176,8 @@ public final class JournalStateMachine extends BaseStateMachine {
             if (store != null) {
                 store.close();
             }
-            var newStore = storeDirectory.open(Optional.ofNullable(snapshotStorage.loadLatestSnapshot()));
+            var newStore =
+                    storeDirectory.open(Optional.ofNullable(snapshotStorage.loadLatestSnapshot()));
             store = newStore;
             logic = new JournalLogic(newStore, configuredVoters);
             if (logic.clusterVersion() > ClusterVersion.NEWEST) {
@@ -222,7 +224,8 @@ public final class JournalStateMachine extends BaseStateMachine {
                 });
         entriesSinceStoreCommit++;
         bytesSinceStoreCommit += command.length;
-        if (entriesSinceStoreCommit >= ENTRIES_PER_STORE_COMMIT || bytesSinceStoreCommit >= BYTES_PER_STORE_COMMIT) {
+        if (entriesSinceStoreCommit >= ENTRIES_PER_STORE_COMMIT
+                || bytesSinceStoreCommit >= BYTES_PER_STORE_COMMIT) {
             commitStore();
             entriesSinceStoreCommit = 0;
             bytesSinceStoreCommit = 0;
@@ -426,8 +429,9 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     /**
      * Detects that this voter was removed.
+     *
      * @param allGroups true if the whole Ratis server is closing; false if this voter started an
-     * election and the leader replied that the voter is not a member
+     *     election and the leader replied that the voter is not a member
      */
     @Override
     public void notifyServerShutdown(RoleInfoProto role, boolean allGroups) {

@@ -140,7 +140,8 @@ final class PendingWrite {
     }
 
     /** Schedules an attempt to the given voter, unless a later attempt has already started. */
-    private void scheduleRetry(int failedAttempt, RaftPeerId to, Throwable failure, Duration delay) {
+    private void scheduleRetry(
+            int failedAttempt, RaftPeerId to, Throwable failure, Duration delay) {
         synchronized (this) {
             if (failedAttempt != latestAttempt || result.isDone()) {
                 return;

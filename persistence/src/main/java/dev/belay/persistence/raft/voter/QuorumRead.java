@@ -34,7 +34,8 @@ final class QuorumRead {
     private final JournalClient client;
     private final byte[] query;
     private final Duration timeout;
-    private final CompletableFuture<JournalClient.ReadResult> confirmedResponse = new CompletableFuture<>();
+    private final CompletableFuture<JournalClient.ReadResult> confirmedResponse =
+            new CompletableFuture<>();
 
     /** Guarded by {@code this}, like the fields below. */
     private final Map<RaftPeerId, JournalClient.ReadResult> latestResponses = new HashMap<>();

@@ -28,6 +28,7 @@ final class ReadWithVotersCodec {
 
     /**
      * An unwrapped reply.
+     *
      * @param voters empty if the leader's release does not report its voter configuration
      */
     @SuppressWarnings("ArrayRecordComponent")

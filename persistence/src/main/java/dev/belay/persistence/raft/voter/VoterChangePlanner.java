@@ -22,9 +22,10 @@ public final class VoterChangePlanner {
     /**
      * Returns the voters after the next step, or empty if no step is needed or currently possible.
      * For example, no step is possible while another change is in progress.
+     *
      * @param desiredVoters the desired voters' addresses, by Raft ID
      * @param isResponsive tests whether a voter is running and has a journal directory. Adding an
-     * unresponsive voter could make Ratis wait forever.
+     *     unresponsive voter could make Ratis wait forever.
      */
     public static Optional<Map<String, String>> nextVoters(
             VoterConfiguration configuration,
@@ -49,7 +50,8 @@ public final class VoterChangePlanner {
                 return Optional.empty();
             }
             for (var departingId : departingVoters(currentVoters, desiredVoters, isResponsive)) {
-                if (mustRetainDepartingVoter(nextVoters.size(), currentVoters.size(), desiredVoters.size())) {
+                if (mustRetainDepartingVoter(
+                        nextVoters.size(), currentVoters.size(), desiredVoters.size())) {
                     nextVoters.put(departingId, currentVoters.getOrDefault(departingId, ""));
                 }
             }
@@ -76,7 +78,8 @@ public final class VoterChangePlanner {
      * existing voters must remain, to outnumber the new voter. The group must also keep at least
      * its current size or its desired size, whichever is smaller.
      */
-    private static boolean mustRetainDepartingVoter(int retainedCount, int currentCount, int desiredCount) {
+    private static boolean mustRetainDepartingVoter(
+            int retainedCount, int currentCount, int desiredCount) {
         return retainedCount < Math.min(2, currentCount)
                 || retainedCount + 1 < Math.min(currentCount, desiredCount);
     }

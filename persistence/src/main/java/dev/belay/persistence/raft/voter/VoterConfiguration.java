@@ -15,6 +15,7 @@ import org.apache.ratis.server.RaftConfiguration;
  * The set of Raft voters. Decisions need a majority of them. During a membership change, a majority
  * of the previous voters is needed too, so that the previous and the new voters cannot decide
  * independently.
+ *
  * @param logIndex the index of the log entry that established this configuration; higher is newer
  * @param current the voters' addresses, by Raft ID
  * @param previous the addresses of the previous voters, or empty if no change is in progress

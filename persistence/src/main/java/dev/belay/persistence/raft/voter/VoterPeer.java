@@ -34,11 +34,13 @@ public final class VoterPeer implements AutoCloseable {
     private final JournalStateMachine stateMachine;
     private volatile @Nullable RaftServer server;
     private volatile @Nullable VoterMonitor monitor;
+
     /**
      * Non-null while the first election is delayed. The delay applies to a voter that was removed
      * from the configuration before it restarted.
      */
     private volatile @Nullable RaftProperties delayedElectionProperties;
+
     private volatile boolean hasLocalGroup;
     private boolean isClosed;
 
@@ -193,7 +195,11 @@ public final class VoterPeer implements AutoCloseable {
         var reply =
                 openServer.groupManagement(
                         GroupManagementRequest.newAdd(
-                                ClientId.randomId(), openServer.getId(), 0, initialGroup(resync), true));
+                                ClientId.randomId(),
+                                openServer.getId(),
+                                0,
+                                initialGroup(resync),
+                                true));
         if (!reply.isSuccess()) {
             throw new IOException("Ratis refused to create the Raft group", reply.getException());
         }

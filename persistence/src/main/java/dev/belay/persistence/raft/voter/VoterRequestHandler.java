@@ -64,12 +64,13 @@ public final class VoterRequestHandler {
 
     /**
      * Creates a handler.
+     *
      * @param localQuery runs a query against this voter's copy of the journal
      * @param appliedIndex supplies the index of the last entry in that copy
      * @param isInactive whether this voter must not count toward a majority, because it may have
-     * lost data
+     *     lost data
      * @param freshnessCounters the highest counter value that each voter has reported. A counter
-     * only grows, so a lower value reveals that the voter's data was rolled back.
+     *     only grows, so a lower value reveals that the voter's data was rolled back.
      */
     VoterRequestHandler(
             RaftServer server,
@@ -130,7 +131,8 @@ public final class VoterRequestHandler {
     }
 
     static byte[] encodeFreshnessCounterReport(String voter, long counter) {
-        return encodeRequest(FRESHNESS_COUNTER, new WireWriter().text(voter).i64(counter).toBytes());
+        return encodeRequest(
+                FRESHNESS_COUNTER, new WireWriter().text(voter).i64(counter).toBytes());
     }
 
     /**
@@ -167,7 +169,8 @@ public final class VoterRequestHandler {
             case LOG_STATE -> onLogStateQuery(content.toByteArray());
             case ADD_VOTER -> onAddVoter(new WireReader(content.toByteArray()));
             case REMOVE_VOTER -> onRemoveVoter(new WireReader(content.toByteArray()));
-            case FRESHNESS_COUNTER -> onFreshnessCounterReport(new WireReader(content.toByteArray()));
+            case FRESHNESS_COUNTER ->
+                    onFreshnessCounterReport(new WireReader(content.toByteArray()));
             case CONFIGURATION -> {
                 var out = new WireWriter();
                 VoterConfiguration.of(division().getRaftConf()).write(out);
@@ -194,7 +197,9 @@ public final class VoterRequestHandler {
                 term == 0
                         ? new byte[0]
                         : localQuery.apply(
-                                includeConfiguration ? ReadWithVotersCodec.unwrapQuery(query) : query);
+                                includeConfiguration
+                                        ? ReadWithVotersCodec.unwrapQuery(query)
+                                        : query);
         if (term > 0 && includeConfiguration) {
             var configuration = VoterConfiguration.of(division().getRaftConf());
             // Recheck leadership, because a follower's configuration may be outdated or come from
@@ -344,7 +349,8 @@ public final class VoterRequestHandler {
      * Submits a configuration change. An unchanged configuration is submitted too, because only the
      * leader can confirm that it is committed.
      */
-    private CompletableFuture<VoterResponse> changeConfiguration(List<RaftPeer> from, List<RaftPeer> to) {
+    private CompletableFuture<VoterResponse> changeConfiguration(
+            List<RaftPeer> from, List<RaftPeer> to) {
         var request =
                 new SetConfigurationRequest(
                         clientId,

@@ -10,9 +10,10 @@ public sealed interface VoterResponse {
     /**
      * The response to a {@link QuorumRead}. A voter runs the query only if it is the leader and has
      * applied all earlier commits.
+     *
      * @param term the latest term that the voter has seen
      * @param leaderTerm the term in which the voter ran the query as leader, or 0 if it did not run
-     * the query
+     *     the query
      * @param leader the ID of the leader known to the voter, or empty
      * @param reply the query result, if the voter ran the query
      */
@@ -40,6 +41,7 @@ public sealed interface VoterResponse {
     /**
      * The response to an {@link EmptyVoterCheck}, in which a voter without data asks whether it has
      * been a member before.
+     *
      * @param appliedIndex the last Raft entry that the responder has applied
      * @param lastLogIndex the last entry in the responder's log, or -1 if it has never stored any
      * @param reply the asking voter's registration, as stored by the responder
@@ -73,7 +75,8 @@ public sealed interface VoterResponse {
             case Failed(var reason) -> out.u8(FAILED).text(reason).toBytes();
             case LogState(var appliedIndex, var lastLogIndex, var reply) ->
                     out.u8(LOG_STATE).i64(appliedIndex).i64(lastLogIndex).bytes(reply).toBytes();
-            case FreshnessCounter(var recordedCounter) -> out.u8(FRESHNESS_COUNTER).i64(recordedCounter).toBytes();
+            case FreshnessCounter(var recordedCounter) ->
+                    out.u8(FRESHNESS_COUNTER).i64(recordedCounter).toBytes();
         };
     }
 

@@ -52,8 +52,9 @@ final class VoterRollbackDetector {
 
     /**
      * Creates a detector.
+     *
      * @param startedEmpty whether the voter has legitimately started with an empty log. It then
-     * takes its counter from the other voters' records.
+     *     takes its counter from the other voters' records.
      * @param onRollback called, possibly more than once, when a rollback is detected
      */
     VoterRollbackDetector(
@@ -75,6 +76,7 @@ final class VoterRollbackDetector {
      * Starts the rollback check. After the check passes, the counter is incremented periodically
      * until the client closes. The increments must not begin earlier, because a rolled-back counter
      * could then catch up with the recorded value before the responses arrive.
+     *
      * @return a future that completes when a majority has responded and no rollback was detected
      */
     CompletableFuture<Void> start() {
@@ -88,7 +90,9 @@ final class VoterRollbackDetector {
      * dynamic membership can add voters at any time.
      */
     private void contactNewVoters() {
-        client.otherVoters().stream().filter(contactedVoters::add).forEach(this::sendCounterWithRetry);
+        client.otherVoters().stream()
+                .filter(contactedVoters::add)
+                .forEach(this::sendCounterWithRetry);
     }
 
     private void incrementAndReportCounter() {

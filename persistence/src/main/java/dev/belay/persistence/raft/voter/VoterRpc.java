@@ -247,8 +247,8 @@ final class VoterRpc implements RpcType {
             return !recipient.isEmpty() && !RaftPeerId.valueOf(recipient).equals(server.getId());
         }
 
-        private CompletableFuture<AppendEntriesReplyProto> appendDurably(AppendEntriesRequestProto request)
-                throws IOException {
+        private CompletableFuture<AppendEntriesReplyProto> appendDurably(
+                AppendEntriesRequestProto request) throws IOException {
             // A request without entries is a heartbeat. Its reply acknowledges no entries, so it
             // need not wait for the disk.
             return request.getEntriesCount() == 0

@@ -53,10 +53,11 @@ public final class RandomValueGenerator {
 
     /**
      * Creates a generator for messages.
+     *
      * @param actorRef the value of every actor reference
      * @param typeVariableCandidates the types to substitute for type variables
      * @param subtypeFilter selects the subtypes of sealed interfaces to generate; use it to exclude
-     * types that are never serialized
+     *     types that are never serialized
      */
     public RandomValueGenerator(
             Random random,

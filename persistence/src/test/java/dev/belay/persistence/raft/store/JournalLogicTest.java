@@ -49,7 +49,9 @@ class JournalLogicTest {
 
     private JournalReply apply(UUID requestId, Command command) {
         return ReplyCodec.decode(
-                logic.apply(++raftIndex, CommandCodec.encode(new CommandCodec.Request(requestId, command))));
+                logic.apply(
+                        ++raftIndex,
+                        CommandCodec.encode(new CommandCodec.Request(requestId, command))));
     }
 
     private JournalReply apply(Command command) {
@@ -62,7 +64,9 @@ class JournalLogicTest {
                 java.util.stream.LongStream.range(firstSequenceNr, firstSequenceNr + count)
                         .mapToObj(i -> new StoredEvent(i, bytes(entityId + "-" + i)))
                         .toList();
-        return apply(new Command.Append(entityId, "w", entityId.startsWith("vm|"), events, List.of(guards)));
+        return apply(
+                new Command.Append(
+                        entityId, "w", entityId.startsWith("vm|"), events, List.of(guards)));
     }
 
     private static byte[] bytes(String text) {
@@ -350,7 +354,8 @@ class JournalLogicTest {
         void requiresMajorityOfVotersToHaveBooted() {
             apply(new Command.RecordBoot("a", runIdA));
             boot("x", "y"); // These nodes are not voters.
-            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
             boot("b");
             assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
             assertThat(logic.generation()).isEqualTo(1);
@@ -373,7 +378,8 @@ class JournalLogicTest {
             apply(new Command.RecordBoot("b", runIdB));
             boot("c");
             assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
-            assertThat(requestFounding("b", runIdB)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("b", runIdB))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
@@ -383,14 +389,16 @@ class JournalLogicTest {
             assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
             assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
             apply(new Command.RecordJoin("a", runIdA));
-            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
         void isRefusedForRunIdOfEarlierBoot() {
             apply(new Command.RecordBoot("a", runIdA));
             boot("a", "b", "c");
-            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
@@ -402,7 +410,8 @@ class JournalLogicTest {
             apply(new Command.RecordJoin("b", runIdB));
             var runIdC = UUID.randomUUID();
             apply(new Command.RecordBoot("c", runIdC));
-            assertThat(requestFounding("c", runIdC)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("c", runIdC))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
             boot("a", "b");
             assertThat(requestFounding("c", runIdC)).isEqualTo(new JournalReply.FoundingGranted(2));
         }
@@ -415,7 +424,8 @@ class JournalLogicTest {
             apply(new Command.RecordJoin("a", runIdA));
             apply(new Command.RecordBoot("a", runIdA));
             boot("b");
-            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA))
+                    .isInstanceOf(JournalReply.FoundingRefused.class);
             apply(new Command.RecordBoot("a", runIdB));
             apply(new Command.RecordJoin("a", runIdB));
             apply(new Command.RecordBoot("a", runIdA));

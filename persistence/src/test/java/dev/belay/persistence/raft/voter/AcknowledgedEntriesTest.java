@@ -142,7 +142,8 @@ class AcknowledgedEntriesTest {
     @Test
     void flushesResentEntryBeforeAcknowledging() throws Exception {
         for (int firstIndex = 0; firstIndex < 2 * ROUNDS; firstIndex += 2) {
-            var pendingAppend = sendAppend("a", 1, firstIndex, LARGE_ENTRY_BYTES, SMALL_ENTRY_BYTES);
+            var pendingAppend =
+                    sendAppend("a", 1, firstIndex, LARGE_ENTRY_BYTES, SMALL_ENTRY_BYTES);
             awaitInMemory(firstIndex + 1);
 
             var resentAppend = sendAppend("a", 1, firstIndex + 1, SMALL_ENTRY_BYTES);
@@ -197,7 +198,8 @@ class AcknowledgedEntriesTest {
     void appendDoesNotCommitEntryBeyondItsBatch() throws Exception {
         awaitSuccess(sendAppend("a", 1, 0, SMALL_ENTRY_BYTES, SMALL_ENTRY_BYTES));
 
-        var firstRequest = appendRequest("b", 1, 0, SMALL_ENTRY_BYTES).toBuilder().setLeaderTerm(2).build();
+        var firstRequest =
+                appendRequest("b", 1, 0, SMALL_ENTRY_BYTES).toBuilder().setLeaderTerm(2).build();
         awaitSuccess(sendAppend(withCommitIndex(1, firstRequest)));
 
         assertThat(raftLog.getLastCommittedIndex()).isZero();
@@ -263,7 +265,9 @@ class AcknowledgedEntriesTest {
                                         long flushedIndex = raftLog.getFlushIndex();
                                         outcome.complete(
                                                 new AppendOutcome(
-                                                        reply, raftLog.getNextIndex(), flushedIndex));
+                                                        reply,
+                                                        raftLog.getNextIndex(),
+                                                        flushedIndex));
                                     }
 
                                     @Override
@@ -301,7 +305,8 @@ class AcknowledgedEntriesTest {
                             .setStateMachineLogEntry(
                                     StateMachineLogEntryProto.newBuilder()
                                             .setClientId(ClientId.emptyClientId().toByteString())
-                                            .setLogData(ByteString.copyFrom(new byte[entrySizes[i]]))));
+                                            .setLogData(
+                                                    ByteString.copyFrom(new byte[entrySizes[i]]))));
         }
         return request.build();
     }

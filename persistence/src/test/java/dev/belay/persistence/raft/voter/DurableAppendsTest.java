@@ -61,14 +61,16 @@ class DurableAppendsTest {
         return append(CompletableFuture.completedFuture(successReply(index)));
     }
 
-    private static AppendEntriesReplyProto awaitResponse(CompletableFuture<AppendEntriesReplyProto> response)
-            throws Exception {
+    private static AppendEntriesReplyProto awaitResponse(
+            CompletableFuture<AppendEntriesReplyProto> response) throws Exception {
         return response.get(1, TimeUnit.MINUTES);
     }
 
     private static void assertFails(
             CompletableFuture<AppendEntriesReplyProto> response, String expectedMessage) {
-        assertThatThrownBy(() -> awaitResponse(response)).rootCause().hasMessageContaining(expectedMessage);
+        assertThatThrownBy(() -> awaitResponse(response))
+                .rootCause()
+                .hasMessageContaining(expectedMessage);
     }
 
     /** A response that is not blocked would arrive well within this timeout. */
@@ -140,7 +142,8 @@ class DurableAppendsTest {
         var rejection =
                 AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build();
 
-        assertThat(awaitResponse(append(CompletableFuture.completedFuture(rejection)))).isEqualTo(rejection);
+        assertThat(awaitResponse(append(CompletableFuture.completedFuture(rejection))))
+                .isEqualTo(rejection);
     }
 
     @Test

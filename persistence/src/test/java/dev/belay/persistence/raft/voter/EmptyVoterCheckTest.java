@@ -25,7 +25,8 @@ class EmptyVoterCheckTest {
     private static final PeerReport UNREGISTERED = completeReport(Participation.NONE, 0);
     private static final PeerReport REGISTERED = completeReport(Participation.PARTICIPATED, 1);
     private static final PeerReport READMITTED = completeReport(Participation.READMITTED, 2);
-    private static final PeerReport REGISTERED_AGAIN = completeReport(Participation.PARTICIPATED, 3);
+    private static final PeerReport REGISTERED_AGAIN =
+            completeReport(Participation.PARTICIPATED, 3);
 
     private static PeerReport completeReport(Participation participation, long revision) {
         return new PeerReport(new Registration(participation, revision), Completeness.WHOLE);

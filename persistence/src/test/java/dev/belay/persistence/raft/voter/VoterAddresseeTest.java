@@ -43,7 +43,8 @@ class VoterAddresseeTest {
                         permit);
 
         assertThat(raftServer.appendEntriesAsync(heartbeatFor(LOCAL_ID))).isNotNull();
-        assertThatThrownBy(() -> raftServer.appendEntriesAsync(heartbeatFor(RaftPeerId.valueOf("c.5"))))
+        assertThatThrownBy(() ->
+                        raftServer.appendEntriesAsync(heartbeatFor(RaftPeerId.valueOf("c.5"))))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("c.3");
     }

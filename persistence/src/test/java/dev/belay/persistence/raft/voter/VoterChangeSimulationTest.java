@@ -111,7 +111,8 @@ class VoterChangeSimulationTest {
     }
 
     /** Runs one random sequence of events, and returns the first violation. */
-    private Optional<String> simulate(int seed, Function<Voter, VoterConfiguration> configurationForReads) {
+    private Optional<String> simulate(
+            int seed, Function<Voter, VoterConfiguration> configurationForReads) {
         var random = new Random(seed);
         for (int i = 0; i < VOTER_COUNT; i++) {
             voters[i] = new Voter();
@@ -195,7 +196,8 @@ class VoterChangeSimulationTest {
         }
         candidate.leaderTerm = term;
         if (!candidate.writes().containsAll(acknowledgedWrites)) {
-            return Optional.of("leader %d is missing an acknowledged write".formatted(candidateIndex));
+            return Optional.of(
+                    "leader %d is missing an acknowledged write".formatted(candidateIndex));
         }
         // As in Ratis, a leader's first entry repeats the configuration.
         appendIfLeader(candidate, Optional.of(candidate.configuration()));
@@ -220,7 +222,8 @@ class VoterChangeSimulationTest {
                     .filter(nextVoters ->
                             nextVoters.keySet().stream()
                                     .filter(id -> !configuration.current().containsKey(id))
-                                    .allMatch(id -> tryCatchUp(leader, voters[indexOf(id)], random)))
+                                    .allMatch(
+                                            id -> tryCatchUp(leader, voters[indexOf(id)], random)))
                     .ifPresent(nextVoters ->
                             appendIfLeader(
                                     leader,
@@ -339,7 +342,9 @@ class VoterChangeSimulationTest {
             committedState.log = voter.log.subList(0, voter.committedLength);
             currentRead.leaderResponses.add(
                     new LeaderResponse(
-                            voter.leaderTerm, committedState.writes(), configurationForReads.apply(voter)));
+                            voter.leaderTerm,
+                            committedState.writes(),
+                            configurationForReads.apply(voter)));
         }
         for (var response : currentRead.leaderResponses) {
             if (response.configuration()
