@@ -44,7 +44,7 @@ tpm() { # <command in hex, without its header>
     grep -E '^8002.{8}0{8}'
 }
 
-# The commands of GuestTpm.seal, for the secret "recorded".
+# The commands of GuestTpm.sealNewSecret, for the secret "recorded".
 seal_secret() {
   local owner=40000001 session=00000009400000090000000000 response
   response=$(tpm "00000131$owner${session}000c000000087265636f72646564000e0008000b00000452000000100000000000000000")

@@ -98,7 +98,7 @@ final class DiskGraphs implements AutoCloseable {
 
     /**
      * Returns the program that a BELAY_* variable names. BELAY_QSD is the storage daemon, and
-     * BELAY_LEASH is the watchdog.
+     * {@code BELAY_LEASH} is the watchdog.
      */
     static Path programFromEnv(String name) {
         return Path.of(System.getenv("BELAY_" + name));
