@@ -33,7 +33,7 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
         var updatedLoans = new HashMap<>(pollsSinceRenewal);
         var commands = new ArrayList<UplinkFailoverCommand>();
         for (var other : pollsSinceRenewal.keySet()) {
-            if (hasSameBorrowerAndBridge(other, failover) && !other.equals(failover)) {
+            if (hasSameBorrowerAndBridge(failover, other) && !other.equals(failover)) {
                 updatedLoans.remove(other);
                 commands.add(new StopLendingUplink(other));
             }
