@@ -172,7 +172,7 @@ public final class QemuInstallation {
      * two must match, because the cluster pairs servers by their reported accelerator. A mismatch
      * occurs when a QEMU process falls back to emulation.
      */
-    void requireReportedAccelerator(ReplicaId replicaId, PairQmp qmp) {
+    void requireExpectedAccelerator(ReplicaId replicaId, PairQmp qmp) {
         var usedAccelerator = qmp.run("query-accelerators").path("enabled").asText();
         if (!usedAccelerator.equals(guestCpu().accelerator())) {
             throw new HypervisorException(

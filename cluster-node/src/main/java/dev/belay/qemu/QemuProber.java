@@ -257,7 +257,7 @@ final class QemuProber {
         }
         installations
                 .forNewVm()
-                .requireReportedAccelerator(
+                .requireExpectedAccelerator(
                         replica.replicaId(), new PairQmp(replica.replicaId(), replica::qmp));
         var pid = replica.manifest().qemu().orElseThrow().program().pid();
         var commandLine = ReplicaCleaner.readArguments(Path.of("/proc/" + pid));
@@ -286,7 +286,7 @@ final class QemuProber {
     static Optional<String> describeMismatch(
             List<String> commandLine, String machineOption, String cpuOption) {
         var runningMachine = optionValue(commandLine, "-machine");
-        // Ignore the accel option, because {@link QemuInstallation#requireReportedAccelerator}
+        // Ignore the accel option, because {@link QemuInstallation#requireExpectedAccelerator}
         // checks
         // the actual accelerator.
         if (!runningMachine

@@ -584,7 +584,7 @@ final class ReplicaStartSequence {
         var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);
         fileAccess.revokeStartupGrants();
         if (command.contains("-incoming")) {
-            installation.requireReportedAccelerator(
+            installation.requireExpectedAccelerator(
                     replica.replicaId(), new PairQmp(replica.replicaId(), () -> qmp));
         }
         return qmp;

@@ -58,7 +58,7 @@ final class BackupCleanupOptions {
         if (!removeSchedule && hasBackupSchedule(session, vmName)) {
             session.err()
                     .println(
-                            "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never"
+                            "Its backup schedule is kept, and will apply to a new VM with the same name. To remove it: belay vm backup %s --every never"
                                     .formatted(vmName));
         }
         // A deletion completes only after the VM has stopped, so right after the delete request the

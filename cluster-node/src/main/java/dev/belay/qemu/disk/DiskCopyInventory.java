@@ -64,7 +64,7 @@ public final class DiskCopyInventory {
         for (var directory :
                 Files.exists(paths.directory(vm))
                         ? List.<Path>of()
-                        : paths.movedAsideDirectories(vm)) {
+                        : paths.setAsideDirectories(vm)) {
             if (paths.isFromPreviousCluster(vm, directory)) {
                 for (var disk : DiskCopyPaths.diskNames(directory)) {
                     if (blankDiskNames.contains(disk)) {
@@ -145,7 +145,7 @@ public final class DiskCopyInventory {
     public void remove(DiskFile file) throws IOException {
         var directory =
                 file.movedAside()
-                        ? paths.movedAsideDirectories(file.vm()).stream()
+                        ? paths.setAsideDirectories(file.vm()).stream()
                                 .filter(candidate -> file.path().startsWith(candidate + "/"))
                                 .findFirst()
                                 .orElse(paths.directory(file.vm()))

@@ -154,7 +154,7 @@ public final class DiskCopyPaths {
      * Returns an unused path for setting aside a VM's disks from a cluster that this server has
      * left.
      */
-    Path newPreviousClusterDirectory(VmName vm) {
+    Path directoryForPreviousCluster(VmName vm) {
         return IntStream.iterate(1, i -> i + 1)
                 .mapToObj(i -> root.resolve(vm + PREVIOUS_CLUSTER_INFIX + "-" + i))
                 .filter(directory -> !Files.exists(directory))
@@ -182,7 +182,7 @@ public final class DiskCopyPaths {
                         Pattern.quote(vm + SET_ASIDE_INFIX)
                                 + "e([0-9]{1,18})"
                                 + Pattern.quote(ORIGIN_INFIX + originVm));
-        return movedAsideDirectories(vm).stream()
+        return setAsideDirectories(vm).stream()
                 .filter(directory -> {
                     var matcher = pattern.matcher(directory.getFileName().toString());
                     return matcher.matches()
@@ -213,7 +213,7 @@ public final class DiskCopyPaths {
         }
     }
 
-    List<Path> movedAsideDirectories(VmName vm) throws IOException {
+    List<Path> setAsideDirectories(VmName vm) throws IOException {
         if (!Files.isDirectory(root)) {
             return List.of();
         }

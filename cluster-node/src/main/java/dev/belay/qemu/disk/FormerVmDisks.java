@@ -89,7 +89,7 @@ final class FormerVmDisks {
     }
 
     private Optional<Path> findInheritedDirectory(Inheritance inheritance) throws IOException {
-        var directories = new ArrayList<>(paths.movedAsideDirectories(inheritance.vm()));
+        var directories = new ArrayList<>(paths.setAsideDirectories(inheritance.vm()));
         directories.add(paths.directory(inheritance.vm()));
         for (var directory : directories) {
             if (DiskCopyMarkers.firstEpoch(directory).filter(inheritance::includes).isPresent()) {
@@ -168,7 +168,7 @@ final class FormerVmDisks {
     void setAsideFromPreviousCluster(VmName vm, Path directory) throws IOException {
         var setAsideDirectory = directory;
         if (!paths.isFromPreviousCluster(vm, directory)) {
-            setAsideDirectory = paths.newPreviousClusterDirectory(vm);
+            setAsideDirectory = paths.directoryForPreviousCluster(vm);
             if (directory.equals(paths.directory(vm))) {
                 forceSetAside(vm, setAsideDirectory);
             } else {
@@ -181,7 +181,7 @@ final class FormerVmDisks {
     }
 
     private void restoreSetAsideDirectory(VmName vm, DiskHistory history) throws IOException {
-        for (var setAsideDirectory : paths.movedAsideDirectories(vm)) {
+        for (var setAsideDirectory : paths.setAsideDirectories(vm)) {
             if (DiskCopyMarkers.firstEpoch(setAsideDirectory)
                     .filter(history::ownsDisksOfEpoch)
                     .isPresent()) {
