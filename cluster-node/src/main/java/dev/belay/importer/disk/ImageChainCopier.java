@@ -113,7 +113,7 @@ final class ImageChainCopier {
         var command =
                 QemuImgCommand.convert(settings)
                         .withLowPriority()
-                        .withoutSmallHoles()
+                        .withoutSmallHoles(neededBytes(), baseLayers.getFirst().size(), target.toFile().getUsableSpace() - ImportMonitor.RESERVED_BYTES)
                         .withDirectWrites(DiskFiles.supportsDirectIo(target))
                         .withArgs("-O", "raw", qemuFilename(), target.toString());
         requireSuccess(

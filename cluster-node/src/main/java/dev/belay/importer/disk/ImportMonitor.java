@@ -20,7 +20,7 @@ public final class ImportMonitor {
      * Space that an import leaves free, because the cluster log and running guests may use the same
      * file system.
      */
-    private static final long RESERVED_BYTES = 1L << 30;
+    static final long RESERVED_BYTES = 1L << 30;
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration THREAD_EXIT_TIMEOUT = Duration.ofSeconds(5);

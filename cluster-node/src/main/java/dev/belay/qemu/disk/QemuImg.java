@@ -22,15 +22,6 @@ import java.util.Optional;
 public final class QemuImg {
     public static final long MIB = 1024 * 1024;
 
-    /**
-     * A run of zeros below this size is written as data instead of being left as a hole, because
-     * each hole slows down later syncs.
-     */
-    private static final long MIN_HOLE_BYTES = MIB;
-
-    /** The unit in which {@link #dataBytes} counts. */
-    private static final long QCOW2_CLUSTER_BYTES = 64 * 1024;
-
     private final QemuSettings settings;
     private final ImageTruncationCheck truncationCheck;
     private final CopyMonitor monitor;
@@ -128,12 +119,8 @@ public final class QemuImg {
         try {
             var convert =
                     QemuImgCommand.convert(settings)
-                            .withArgs(
-                                    "-W",
-                                    "-S",
-                                    Long.toString(
-                                            minHoleBytes(neededBytes, sizeBytes(disk), freeBytes)))
-                            .withArgs("-f", disk.format(), "-O", "raw")
+                            .withArgs("-W").withoutSmallHoles(neededBytes, sizeBytes(disk), freeBytes)
+.withArgs("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
                             .withArgs(image, target.toString());
             run("be copied from " + image, disk.name(), convert.toTool(), neededBytes);
@@ -141,16 +128,6 @@ public final class QemuImg {
             Files.deleteIfExists(target);
             throw e;
         }
-    }
-
-    /**
-     * Returns the size of the smallest hole to preserve. Small holes are filled with zeros only if
-     * the copy would still fit into the free space in the worst case.
-     */
-    static long minHoleBytes(long dataBytes, long diskBytes, long freeBytes) {
-        long worstCaseBytes =
-                Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / QCOW2_CLUSTER_BYTES));
-        return worstCaseBytes <= freeBytes ? MIN_HOLE_BYTES : QCOW2_CLUSTER_BYTES;
     }
 
     /**

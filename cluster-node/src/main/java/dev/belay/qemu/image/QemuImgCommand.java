@@ -11,6 +11,8 @@ import java.util.function.Consumer;
 
 /** Builds and runs one {@code qemu-img} command. Arguments appear in the order they are added. */
 public final class QemuImgCommand {
+    private static final int CLUSTERS_PER_MIB = 16;
+
     private final List<String> command = new ArrayList<>();
 
     private QemuImgCommand() {}
@@ -37,11 +39,14 @@ public final class QemuImgCommand {
     }
 
     /**
-     * Creates a hole only for a run of zeros that is at least 1 MiB long. The default of 4 KiB
-     * would fragment the target file.
+     * Writes runs of zeros shorter than 1 MiB as data, because each hole slows down later syncs. If
+     * the copy might then exceed the free space, holes of at least 64 KiB are kept.
+     *
+     * @param dataBytes the allocated size of the source, counted in 64 KiB clusters
      */
-    public QemuImgCommand withoutSmallHoles() {
-        return withArgs("-S", "1M");
+    public QemuImgCommand withoutSmallHoles(long dataBytes, long diskBytes, long freeBytes) {
+        long worstCaseBytes = Math.min(diskBytes, dataBytes * CLUSTERS_PER_MIB);
+        return withArgs("-S", worstCaseBytes <= freeBytes ? "1M" : "64K");
     }
 
     /**

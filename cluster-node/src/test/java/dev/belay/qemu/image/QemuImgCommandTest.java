@@ -1,5 +1,7 @@
 package dev.belay.qemu.image;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.qemu.TestProgram;
@@ -26,11 +28,20 @@ class QemuImgCommandTest {
                 QemuImgCommand.convert(
                                 settingsWithFakeQemuImg(directory, "printf '%s|' \"$@\"; nice"))
                         .withLowPriority("-n", "39")
-                        .withoutSmallHoles()
                         .withDirectWrites(true)
                         .withArgs("my disk");
         assertThat(command.toTool().run().output())
-                .isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
+                .isEqualTo("convert|-p|-t|none|my disk|19\n");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"10, 100, 100, 1M", "10, 100, 99, 64K", "10, 8000, 160, 1M", "10, 8000, 159, 64K"})
+    void fillsSmallHolesOnlyIfFreeSpaceIsSufficient(
+            long dataGiB, long diskGiB, long freeGiB, String minHoleSize, @TempDir Path directory) {
+        var command =
+                QemuImgCommand.of(settingsWithFakeQemuImg(directory, "printf '%s|' \"$@\""))
+                        .withoutSmallHoles(dataGiB << 30, diskGiB << 30, freeGiB << 30);
+        assertThat(command.toTool().run().output()).isEqualTo("-S|" + minHoleSize + "|");
     }
 
     @Test
