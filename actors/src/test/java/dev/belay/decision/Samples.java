@@ -56,7 +56,7 @@ public final class Samples {
     public static final VmSpec MIRROR_SPEC = spec(WEB, DiskKind.MIRRORED);
 
     /** A VM at level SYSTEM (lockstep) with one mirrored disk. */
-    public static final VmSpec LOCKSTEP_SPEC = MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM);
+    public static final VmSpec LOCKSTEP_SPEC = MIRROR_SPEC.withLevel(ProtectionLevel.SYSTEM);
 
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
     public static final PairAddress MIGRATION_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);

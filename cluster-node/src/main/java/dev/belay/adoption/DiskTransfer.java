@@ -53,7 +53,7 @@ record DiskTransfer(LibvirtJobContext context) {
                         .orElse(0L);
         return withUefiFlashBytes(spec, uefiFlashBytes)
                 .withDisks(disks)
-                .atLevel(
+                .withLevel(
                         disks.stream().allMatch(DiskTransfer::isMirrored)
                                 ? ProtectionLevel.COMPONENT
                                 : ProtectionLevel.RESTART);

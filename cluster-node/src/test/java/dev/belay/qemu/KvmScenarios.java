@@ -116,21 +116,21 @@ final class KvmScenarios {
             case SERVER_CHECKS -> testServerChecks();
             case MIRROR ->
                     withGuest(
-                            spec.atLevel(ProtectionLevel.RESTART),
+                            spec.withLevel(ProtectionLevel.RESTART),
                             PairPurpose.MIRROR,
                             this::testMirror);
             // Only this scenario leaves the VAPIC device enabled, as it is in VMs from earlier
             // releases.
             case MIGRATION ->
                     withGuest(
-                            lab.spec().atLevel(ProtectionLevel.RESTART),
+                            lab.spec().withLevel(ProtectionLevel.RESTART),
                             PairPurpose.MIGRATION,
                             this::testMigration);
             case WATCHDOG -> withGuest(spec, PairPurpose.LOCKSTEP, () -> testWatchdog(1));
             case VHOST_AND_FAST_PATH -> {
                 var nic = spec.nics().getFirst();
                 withGuest(
-                        spec.atLevel(ProtectionLevel.COMPONENT)
+                        spec.withLevel(ProtectionLevel.COMPONENT)
                                 .withDisks(List.of(PairLab.disk("root").withFastPath(true)))
                                 .withNics(
                                         List.of(
@@ -294,7 +294,7 @@ final class KvmScenarios {
             VlanNetwork.runIpBatch("link del taken\n");
             assertThat(VlanPort.findProblem(nic)).isEmpty();
             withGuest(
-                    spec.atLevel(ProtectionLevel.RESTART),
+                    spec.withLevel(ProtectionLevel.RESTART),
                     PairPurpose.MIGRATION,
                     () -> {
                         network.failUplinkAndReroute();

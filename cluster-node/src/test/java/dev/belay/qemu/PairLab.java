@@ -177,7 +177,7 @@ final class PairLab implements AutoCloseable {
                 spec.withBoot(bootWithArgument(spec, "belay.shell=10"))
                         .withDisks(
                                 List.of(disk("root").withFastPath(dataDisk.fastPath()), dataDisk))
-                        .atLevel(
+                        .withLevel(
                                 newPurpose == PairPurpose.LOCKSTEP
                                         ? ProtectionLevel.SYSTEM
                                         : ProtectionLevel.RESTART),

@@ -260,7 +260,7 @@ class RealConfinementTest {
 
     @Test
     void accessToPeerPortsIsRevokedWhenPeerLeaves() throws Exception {
-        lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
+        lab.useSpec(lab.spec().withLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
         lab.start(lab.a, 1);
         lab.sync(lab.a, 1, lab.b, 2);
         awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));

@@ -36,7 +36,7 @@ class RealDiskBorrowingTest {
     @BeforeEach
     void openLab() throws IOException {
         lab = new PairLab();
-        lab.useSpec(lab.spec().atLevel(ProtectionLevel.COMPONENT), PairPurpose.MIRROR);
+        lab.useSpec(lab.spec().withLevel(ProtectionLevel.COMPONENT), PairPurpose.MIRROR);
     }
 
     @AfterEach

@@ -69,7 +69,7 @@ class RealDiskComparisonTest {
                                                 Optional.of(image.toString()),
                                                 "raw",
                                                 DATA_MIB)))
-                        .atLevel(ProtectionLevel.RESTART),
+                        .withLevel(ProtectionLevel.RESTART),
                 PairPurpose.MIRROR);
     }
 

@@ -67,7 +67,7 @@ class RealMigrationTest {
 
     private void startWithDisk(DiskSpec diskSpec) throws Exception {
         lab.useSpec(
-                withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of(diskSpec)),
+                withDisks(lab.spec().withLevel(ProtectionLevel.RESTART), List.of(diskSpec)),
                 PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
     }
@@ -182,7 +182,7 @@ class RealMigrationTest {
     @Test
     void migratesGuestWithoutDisks() throws Exception {
         lab.useSpec(
-                withDisks(lab.spec().atLevel(ProtectionLevel.RESTART), List.of()),
+                withDisks(lab.spec().withLevel(ProtectionLevel.RESTART), List.of()),
                 PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7)) {

@@ -63,7 +63,7 @@ class RealMirrorTest {
                         PairSettingsBuilder.builder(PairSettings.DEFAULT)
                                 .peerFlushInterval(Duration.ofHours(1))
                                 .build());
-        lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
+        lab.useSpec(lab.spec().withLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
     }
 
     @AfterEach
@@ -479,7 +479,7 @@ class RealMirrorTest {
                         .isGreaterThanOrEqualTo(dirtyInLockstep);
                 diskClient.awaitMoreReplies(10);
             }
-            lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
+            lab.useSpec(lab.spec().withLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
             assertThat(syncMirror(lab.a, 1, lab.b, 6)).as("incremental sync").isTrue();
             diskClient.awaitMoreReplies(10);
             assertCopiesIdentical();

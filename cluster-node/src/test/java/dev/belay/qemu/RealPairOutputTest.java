@@ -50,7 +50,7 @@ class RealPairOutputTest {
     @Test
     void ipv6IsBlockedOnlyInLockstepOrAtLevelSystem() throws Exception {
         var systemLevelSpec = lab.spec();
-        lab.useSpec(systemLevelSpec.atLevel(ProtectionLevel.RESTART));
+        lab.useSpec(systemLevelSpec.withLevel(ProtectionLevel.RESTART));
         lab.start(lab.a, 1);
         awaitIpv6Reachable();
         lab.useSpec(systemLevelSpec);

@@ -172,7 +172,7 @@ class CloudInitReaderTest {
                                                     "version: 2\nethernets: {e: {addresses: ['fd00::7/64'], dhcp4: %s}}"
                                                             .formatted(dhcp))))
                             .spec();
-            assertThat(VmLevels.ipv6OnlyWarning(spec.atLevel(ProtectionLevel.SYSTEM)).isEmpty())
+            assertThat(VmLevels.ipv6OnlyWarning(spec.withLevel(ProtectionLevel.SYSTEM)).isEmpty())
                     .isEqualTo(dhcp);
         }
     }

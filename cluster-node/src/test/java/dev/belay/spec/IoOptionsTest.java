@@ -54,10 +54,10 @@ class IoOptionsTest {
                         "vhost",
                         mirroredDiskSpec("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
-                    assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT)))
+                    assertThat(VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.COMPONENT)))
                             .isEmpty();
                     assertThat(
-                                    VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.SYSTEM))
+                                    VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.SYSTEM))
                                             .orElseThrow())
                             .contains(option);
                 });

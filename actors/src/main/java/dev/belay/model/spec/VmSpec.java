@@ -128,10 +128,6 @@ public record VmSpec(
                 .withShutdown(new ShutdownPolicy(other.shutdown.onPowerOff(), shutdown.seconds()));
     }
 
-    public VmSpec atLevel(ProtectionLevel newLevel) {
-        return withLevel(newLevel);
-    }
-
     /** Returns whether at least one disk is mirrored. */
     public boolean isMirrored() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);

@@ -98,7 +98,7 @@ public final class ObservedClusterBuilder {
 
     public static Present lockstepVm(String name, ServerName server, ServerName secondaryServer) {
         var spec =
-                Samples.spec(new VmName(name), DiskKind.MIRRORED).atLevel(ProtectionLevel.SYSTEM);
+                Samples.spec(new VmName(name), DiskKind.MIRRORED).withLevel(ProtectionLevel.SYSTEM);
         var vm =
                 Vm.create(spec, DesiredState.RUNNING, Epoch.NONE)
                         .withGrantedEpoch(EPOCH_8)

@@ -61,7 +61,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                             spec.screen()
                                     .filter(hasScreen -> hasScreen != current.hasScreen())
                                     .or(current::screen))
-                    .atLevel(hasLevel ? spec.level() : current.level());
+                    .withLevel(hasLevel ? spec.level() : current.level());
         }
     }
 

@@ -356,7 +356,7 @@ final class BorrowedDisks {
                                 diskLender,
                                 state.primary(),
                                 PairPurpose.MIRROR,
-                                state.spec().atLevel(ProtectionLevel.RESTART),
+                                state.spec().withLevel(ProtectionLevel.RESTART),
                                 state.vm().diskHistory()));
     }
 

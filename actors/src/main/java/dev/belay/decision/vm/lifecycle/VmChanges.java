@@ -139,7 +139,7 @@ final class VmChanges {
                     "VM '%s' is currently on %s, which is not listed in placement.only"
                             .formatted(requested.name(), misplacedReplica.get().server()));
         }
-        var specAtCurrentLevel = requested.atLevel(current.level());
+        var specAtCurrentLevel = requested.withLevel(current.level());
         if (!specAtCurrentLevel.equals(current)) {
             builder.addEvent(new VmEvent.SpecChanged(builder.at(), specAtCurrentLevel));
         }

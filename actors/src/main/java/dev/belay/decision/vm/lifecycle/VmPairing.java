@@ -111,7 +111,7 @@ final class VmPairing {
                 state.secondary(),
                 state.primary(),
                 state.purpose(),
-                state.spec().atLevel(level),
+                state.spec().withLevel(level),
                 state.vm().diskHistory().withoutOrphanedDisks());
     }
 

@@ -332,7 +332,7 @@ public record Vm(
      * Returns this VM as if it had the given level, for what-if checks. The result is never stored.
      */
     public Vm assumingLevel(ProtectionLevel level) {
-        return withSpec(spec().atLevel(level));
+        return withSpec(spec().withLevel(level));
     }
 
     public Vm withDesiredState(DesiredState desired, boolean deleting) {

@@ -365,7 +365,7 @@ class VmChangesTest {
                             decide(
                                     running,
                                     new VmInput.ChangeSpec(
-                                            MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM))))
+                                            MIRROR_SPEC.withLevel(ProtectionLevel.SYSTEM))))
                     .isEqualTo(
                             decide(
                                     running,

@@ -836,13 +836,13 @@ class VmLockstepTest {
         @Test
         void onlyLockstepRejectsSecureBoot() {
             var spec = SPEC.withFirmware(dev.belay.model.spec.Firmware.UEFI_SECURE);
-            assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT)))
+            assertThat(VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.COMPONENT)))
                     .isEmpty();
             assertThat(
                             VmStateMachine.decide(
                                     VmEventHandler.INITIAL_STATE,
                                     BOTH_SERVERS_UP,
-                                    new VmInput.Create(spec.atLevel(ProtectionLevel.SYSTEM), true)))
+                                    new VmInput.Create(spec.withLevel(ProtectionLevel.SYSTEM), true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
                             rejected ->
@@ -852,7 +852,7 @@ class VmLockstepTest {
 
         @Test
         void componentProtectionLevelRequiresTwoServers() {
-            var spec = SPEC.atLevel(ProtectionLevel.COMPONENT);
+            var spec = SPEC.withLevel(ProtectionLevel.COMPONENT);
             var onlyOnAlpha =
                     spec.withPlacement(
                             new dev.belay.model.spec.Placement(

@@ -44,7 +44,7 @@ class CommonCpuFlagsTest {
                 .containsExactly("hv-ipi", "hv-stimer");
         assertThat(new CommonCpuFlags(windowsVm, servers).missingMitigationsWarning()).isPresent();
         assertThat(
-                        new CommonCpuFlags(windowsVm.atLevel(ProtectionLevel.SYSTEM), servers)
+                        new CommonCpuFlags(windowsVm.withLevel(ProtectionLevel.SYSTEM), servers)
                                 .automaticFlags())
                 .containsExactly("hv-ipi");
     }
