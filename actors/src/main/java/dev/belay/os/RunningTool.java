@@ -40,6 +40,15 @@ public final class RunningTool {
         outputReadResult =
                 reader.map(outputReader -> readAsync(stdout, withDrain(outputReader)))
                         .orElse(messageReadResult);
+        if (input.isEmpty()) {
+            writeAndCloseStdin(input);
+        } else {
+            // A program that does not read its input would block the caller beyond any timeout.
+            Threads.daemon("tool-input").start(() -> writeAndCloseStdin(input));
+        }
+    }
+
+    private void writeAndCloseStdin(String input) {
         try (var stdin = process.getOutputStream()) {
             stdin.write(input.getBytes(UTF_8));
         } catch (IOException _) {
