@@ -66,7 +66,7 @@ public final class FreshnessCounters {
                     Long.parseLong(line.substring(separatorIndex + 1)));
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
             throw new IOException(
-                    "Invalid line in %s: '%s' (expected a voter and its age counter)"
+                    "Invalid line in %s: '%s' (expected a voter and its rollback counter)"
                             .formatted(file, line),
                     e);
         }

@@ -247,8 +247,8 @@ public final class VoterBootstrap {
                                 localPeer.enableVoting();
                                 register();
                             } else {
-                                LOG.error("Cannot read this voter's age counter", failure);
-                                onFatal.accept("Cannot read this voter's age counter: " + failure);
+                                LOG.error("Cannot read this voter's rollback counter", failure);
+                                onFatal.accept("Cannot read this voter's rollback counter: " + failure);
                             }
                         });
     }

@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
  * machine snapshot. The log then looks intact but lacks entries that the voter has acknowledged.
  * Those entries would be lost if the voter helped to elect a leader that also lacks them.
  *
- * <p>Each voter periodically increments its rollback counter (the "age counter" in log messages),
+ * <p>Each voter periodically increments its rollback counter,
  * and the other voters record the new value ({@link FreshnessCounters}). After a rollback, the
  * voter's counter is lower than the recorded value. A member that restarts with an existing log
  * takes part in Raft only after it has compared its counter with the records of a majority. The
@@ -111,7 +111,7 @@ final class VoterRollbackDetector {
             }
             contactNewVoters();
         } catch (IOException e) {
-            LOG.warn("Cannot save this voter's age counter; retrying", e);
+            LOG.warn("Cannot save this voter's rollback counter; retrying", e);
         }
     }
 
@@ -162,7 +162,7 @@ final class VoterRollbackDetector {
             long counter = counters.get(localVoterId);
             if (recordedCounter > counter && !startedEmpty) {
                 LOG.error(
-                        "Rollback detected: {} last saw this voter's age counter at {}, but the value on disk is {}",
+                        "Rollback detected: {} last saw this voter's rollback counter at {}, but the value on disk is {}",
                         peer,
                         recordedCounter,
                         counter);
@@ -174,7 +174,7 @@ final class VoterRollbackDetector {
                 counters.advanceTo(localVoterId, recordedCounter + NEW_VOTER_COUNTER_MARGIN);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot read or save this voter's age counter", e);
+            throw new UncheckedIOException("Cannot read or save this voter's rollback counter", e);
         }
         respondingVoters.add(peer);
         contactNewVoters();
