@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import java.util.concurrent.CompletionStage;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.decision.access.Role;
@@ -39,14 +40,6 @@ public final class RouteTable extends AllDirectives {
      * the caller may access.
      */
     private static final Set<String> CALLER_SCOPED_RESOURCES = Set.of("vms", "session", "tasks");
-
-    /**
-     * These operations bypass the concurrency limit of their {@link HandlerGroup}. Uploads have
-     * their own limit. {@code confirmServerOff} and {@code cancelTask} must work on a busy cluster,
-     * because an operator uses them to unblock it.
-     */
-    private static final Set<String> UNLIMITED_OPERATIONS =
-            Set.of(HttpApi.UPLOAD_OPERATION_ID, "confirmServerOff", "cancelTask");
 
     private static final List<Operation> OPERATIONS = loadOperations();
 
@@ -113,18 +106,16 @@ public final class RouteTable extends AllDirectives {
                 operation.isPublic()
                         ? publicGroup
                         : operation.method().equals(HttpMethods.GET) ? readGroup : writeGroup;
-        onRoute(
-                operationId,
-                request -> {
-                    Supplier<HttpResponse> work = () -> handler.apply(request);
-                    var response =
-                            UNLIMITED_OPERATIONS.contains(operationId)
-                                    ? HandlerGroup.supplyAsync(work)
-                                    : group.submit(work);
-                    return completeWithFuture(
-                            response.exceptionally(
-                                    failure -> HttpApi.errorResponse(request, failure)));
-                });
+        onAsync(operationId, request -> group.submit(() -> handler.apply(request)));
+    }
+
+    /** Like {@link #onWithPathParameter}, but the handler is exempt from the concurrency limit. */
+    public void onUnlimited(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
+        onAsync(operationId, request -> HandlerGroup.supplyAsync(() -> handler.apply(nameParameter(request), request)));
+    }
+
+    private void onAsync(String operationId, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        onRoute(operationId, request -> completeWithFuture(handler.apply(request).exceptionally(failure -> HttpApi.errorResponse(request, failure))));
     }
 
     /**

@@ -1,5 +1,8 @@
 package dev.belay.http;
 
+import dev.belay.os.Await;
+import java.net.http.HttpResponse;
+import java.net.http.HttpRequest;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -62,6 +65,33 @@ class ApiLimitsTest {
             assertThat(node.send("POST", "/api/v1/vms/none/start", "", "").status())
                     .as("commands are not rate limited")
                     .isEqualTo(404);
+        }
+    }
+
+    @Test
+    void confirmsPowerOffAndCancelsTasksWhileOtherChangesAreAtLimit() {
+        var timeout = Duration.ofMinutes(1);
+        try (var node = new TestNode(new ApiLimits(timeout, timeout, 10, DEFAULT_RATE))) {
+            node.createVm("web");
+            node.cluster.vmRequests.clear();
+            node.cluster.isUnresponsive = true;
+            var start =
+                    HttpRequest.newBuilder(node.uri().resolve("/api/v1/vms/web/start"))
+                            .POST(HttpRequest.BodyPublishers.noBody())
+                            .build();
+            try {
+                for (int i = 0; i < HandlerGroup.MAX_CONCURRENT; i++) {
+                    var _ = node.client.sendAsync(start, HttpResponse.BodyHandlers.discarding());
+                    int sent = i + 1;
+                    assertThat(Await.until(timeout, 1, () -> node.cluster.vmRequests.size() == sent)).isTrue();
+                }
+
+                assertThat(node.post("/api/v1/vms/none/start").status()).isEqualTo(429);
+                assertThat(node.post("/api/v1/servers/none/confirm-off").status()).isEqualTo(404);
+                assertThat(node.send("DELETE", "/api/v1/tasks/none", "", "").status()).isEqualTo(404);
+            } finally {
+                node.client.shutdownNow();
+            }
         }
     }
 

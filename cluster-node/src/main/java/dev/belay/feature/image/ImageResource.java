@@ -81,7 +81,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     public void register(RouteTable routes) {
         routes.on("listImages", this::list);
         routes.onWithPathParameter("addImage", this::add);
-        routes.onWithPathParameter(HttpApi.UPLOAD_OPERATION_ID, this::upload);
+        // Uploads have their own concurrency limit.
+        routes.onUnlimited(HttpApi.UPLOAD_OPERATION_ID, this::upload);
         routes.onWithPathParameter("removeImage", this::remove);
     }
 

@@ -44,7 +44,8 @@ record ServerResource(
         routes.onWithPathParameter("releaseServer", this::endQuarantine);
         routes.onWithPathParameter("maintainServer", this::beginMaintenance);
         routes.onWithPathParameter("activateServer", this::endMaintenance);
-        routes.onWithPathParameter("confirmServerOff", this::confirmPoweredOff);
+        // Requests may be piling up because they wait for this confirmation.
+        routes.onUnlimited("confirmServerOff", this::confirmPoweredOff);
         routes.onWithPathParameter("readmitServer", this::readmit);
     }
 

@@ -17,7 +17,8 @@ record TaskResource(ApiContext api) implements Resource {
     @Override
     public void register(RouteTable routes) {
         routes.on("listTasks", this::list);
-        routes.onWithPathParameter("cancelTask", this::cancel);
+        // An operator must be able to cancel tasks on an overloaded node.
+        routes.onUnlimited("cancelTask", this::cancel);
     }
 
     private HttpResponse list(HttpRequest request) {
