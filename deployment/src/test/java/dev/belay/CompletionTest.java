@@ -29,7 +29,7 @@ class CompletionTest {
             esac
             """;
 
-    private static final String PRINT_COMPLETIONS =
+    private static final String PRINT_COMPLETIONS_SCRIPT =
             """
             COMP_WORDS=(./belay $1 "$2")
             COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
@@ -54,7 +54,7 @@ class CompletionTest {
                 new ProcessBuilder(
                                 "bash",
                                 "-c",
-                                Pages.NAME_COMPLETION_SCRIPT + PRINT_COMPLETIONS,
+                                Pages.NAME_COMPLETION_SCRIPT + PRINT_COMPLETIONS_SCRIPT,
                                 "bash",
                                 command,
                                 prefix)

@@ -58,7 +58,7 @@ class DiskWriteClientTest {
     }
 
     @Test
-    void detectsErrorsFromAcknowledgedLineNumbers() {
+    void detectsLossAndDuplicationFromLineNumbersAlone() {
         acknowledge(1, 3, 2);
         assertThat(ledger.lineCounts()).isEqualTo(new LineCounts(3, 2, 1));
         assertThat(ledger.compareWithFile(2, "")).isEqualTo(new LineCounts(3, 2, 1));

@@ -31,12 +31,12 @@ class ScaleTest {
     private static final Duration IDLE_TIME = Duration.ofSeconds(5);
 
     @Test
-    void stoppedVmsCauseNoBackgroundWorkAndHaveNoEntity() {
+    void stoppedVmsCauseNoBackgroundWorkAndHaveNoSupervisor() {
         try (var cluster = SimulatedCluster.start(LONG_TIMEOUTS)) {
             var vms = new SimulatedVms(cluster);
             vms.create(RUNNING_VMS, true);
             vms.create(10 - RUNNING_VMS, false);
-            long bytesWithTenVms = measureIdleAllocation(cluster);
+            long allocationWithTenVms = measureIdleAllocation(cluster);
 
             vms.create(90, false);
             // Retry, because unrelated work such as an election can inflate a sample.
@@ -45,12 +45,12 @@ class ScaleTest {
                             assertThat(measureIdleAllocation(cluster))
                                     .as(
                                             "idle allocation with 100 VMs (with 10 VMs: %d bytes)",
-                                            bytesWithTenVms)
-                                    .isLessThan(bytesWithTenVms * 3 / 2));
+                                            allocationWithTenVms)
+                                    .isLessThan(allocationWithTenVms * 3 / 2));
 
             var runningVms = vms.runningVmNames();
             assertThat(runningVms).hasSize(RUNNING_VMS);
-            await().atMost(TIMEOUT).until(() -> cluster.vmsWithEntity().equals(runningVms));
+            await().atMost(TIMEOUT).until(() -> cluster.vmsWithRunningSupervisor().equals(runningVms));
             cluster.killNode(SimulatedCluster.WITNESS);
             cluster.startNode(SimulatedCluster.WITNESS);
 
@@ -58,7 +58,7 @@ class ScaleTest {
             // Retry, because entities are briefly absent while they are rebalanced to the restarted
             // node.
             await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(cluster.vmsWithEntity()).isEqualTo(runningVms));
+                    .untilAsserted(() -> assertThat(cluster.vmsWithRunningSupervisor()).isEqualTo(runningVms));
         }
     }
 

@@ -39,7 +39,7 @@ class ChaosTest {
      * Uses the default lease duration. With a longer lease, most faults would end before the lease
      * expired.
      */
-    private static final LabCluster.Layout LAYOUT =
+    private static final LabCluster.Layout CLUSTER_LAYOUT =
             new LabCluster.Layout(
                     2, false, true, LabCluster.ClusterChange.NOTHING, Optional.empty());
 
@@ -55,7 +55,7 @@ class ChaosTest {
         var result =
                 new ChaosRun(
                                 plan,
-                                () -> LabCluster.start(LAYOUT, System.err::println),
+                                () -> LabCluster.start(CLUSTER_LAYOUT, System.err::println),
                                 System.err::println)
                         .run();
 

@@ -22,7 +22,7 @@ class ContainerFaultsTest {
     private Path dir;
 
     @Test
-    void undoesNetworkCutInRunningContainer() throws IOException {
+    void undoesPartitionInRunningContainer() throws IOException {
         Files.createDirectory(containerDirectory());
 
         faults().inject(FaultKind.PARTITION, "web", "alpha").run();

@@ -97,7 +97,7 @@ class RoundRunnerTest {
         }
 
         @Override
-        public boolean enterNetworkOf(String server) {
+        public boolean tryEnterNetworkOf(String server) {
             return false;
         }
 

@@ -80,7 +80,7 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
     /** Asserts that replaying the printed trace causes the same violation. */
     void assertReplayable() {
         var trace = Trace.of(config, true, violation);
-        var replayed = Trace.parse(trace.toString()).replay(0, _ -> {});
-        assertThat(replayed).contains(violation.message());
+        var replayedViolation = Trace.parse(trace.toString()).replay(0, _ -> {});
+        assertThat(replayedViolation).contains(violation.message());
     }
 }

@@ -33,7 +33,7 @@ class ExplorerTest {
                 new BreadthFirstSearch(depth, 200_000, _ -> {})
                         .run(WorldConfig.of(2, 1, Set.of()).withCoarseTicks(), maxFaults);
         assertThat(result.violation()).isEmpty();
-        assertThat(result.complete()).isTrue();
+        assertThat(result.reachedMaxDepth()).isTrue();
     }
 
     /** The decision tests use this file too. */
@@ -66,15 +66,15 @@ class ExplorerTest {
     void randomWalksKeepInvariantsDuringOperatorActions() {
         LongStream.range(0, 60)
                 .forEach(seed -> {
-                    int servers = 2 + (int) (seed / 7 % 3);
-                    int vms = 1 + (int) (seed / 5 % 2);
+                    int serverCount = 2 + (int) (seed / 7 % 3);
+                    int vmCount = 1 + (int) (seed / 5 % 2);
                     var config =
                             switch ((int) (seed % 3)) {
-                                case 0 -> WorldConfig.of(servers, vms, Set.of());
+                                case 0 -> WorldConfig.of(serverCount, vmCount, Set.of());
                                 case 1 ->
                                         WorldConfig.of(
-                                                servers, vms, ProtectionLevel.SYSTEM, Set.of());
-                                default -> WorldConfig.mirrored(servers, vms, Set.of());
+                                                serverCount, vmCount, ProtectionLevel.SYSTEM, Set.of());
+                                default -> WorldConfig.mirrored(serverCount, vmCount, Set.of());
                             };
                     var walk =
                             new RandomWalk(

@@ -37,7 +37,7 @@ class MigrationExplorerTest {
                                 InitialState.MIGRATING,
                                 maxFaults);
         assertThat(result.violation()).isEmpty();
-        assertThat(result.complete()).isTrue();
+        assertThat(result.reachedMaxDepth()).isTrue();
     }
 
     @Test

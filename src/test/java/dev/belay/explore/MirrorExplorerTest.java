@@ -49,7 +49,7 @@ class MirrorExplorerTest {
                                 initialState,
                                 maxFaults);
         assertThat(result.violation()).isEmpty();
-        assertThat(result.complete()).isTrue();
+        assertThat(result.reachedMaxDepth()).isTrue();
     }
 
     /**
@@ -91,17 +91,17 @@ class MirrorExplorerTest {
                     Map.entry(Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART, 24L),
                     Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 0L));
 
-    static Stream<Arguments> rules() {
+    static Stream<Arguments> rulesAndSeeds() {
         return DisabledRuleRun.ruleAndSeedArguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest
-    @MethodSource("rules")
+    @MethodSource("rulesAndSeeds")
     void disablingRuleViolatesInvariant(Rule rule, long seed) {
         var run =
                 DisabledRuleRun.assertViolation(
                         CounterexampleSearch.mirroredConfig(EnumSet.of(rule)), seed, WALK_STEPS);
-        assertThat(run.violation().afterRepair()).isFalse();
+        assertThat(run.violation().occurredAfterFaultPhase()).isFalse();
         run.assertReplayable();
     }
 

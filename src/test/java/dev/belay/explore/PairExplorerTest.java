@@ -50,7 +50,7 @@ class PairExplorerTest {
                                 initialState,
                                 maxFaults);
         assertThat(result.violation()).isEmpty();
-        assertThat(result.complete()).isTrue();
+        assertThat(result.reachedMaxDepth()).isTrue();
     }
 
     /**
@@ -112,7 +112,7 @@ class PairExplorerTest {
     @MethodSource("rules")
     void disablingRuleViolatesInvariant(Rule rule, long seed) {
         var run = DisabledRuleRun.assertViolation(rule, seed, WALK_STEPS);
-        assertThat(run.violation().afterRepair()).isFalse();
+        assertThat(run.violation().occurredAfterFaultPhase()).isFalse();
         run.assertReplayable();
     }
 

@@ -35,11 +35,11 @@ class ScenariosTest {
         }
         assertThat(log).isEqualTo(Files.readString(expectedLogFile));
         // Only a scenario that disables a rule may violate an invariant.
-        boolean disablesRule =
+        boolean disablesSafeguard =
                 Files.readString(scenario.resolve("steps"))
                         .lines()
                         .anyMatch(line -> line.startsWith("off "));
-        assertThat(log.contains("BROKEN") && !disablesRule).isFalse();
+        assertThat(log.contains("BROKEN") && !disablesSafeguard).isFalse();
         assertThat(Files.readString(scenario.resolve("README.md"))).startsWith("# ");
     }
 

@@ -203,7 +203,7 @@ class HistoryCheckerTest {
                 9 c1 lost id=3 text=reset
                 """;
 
-        private static String historyWithDisk(String... lines) {
+        private static String historyWithDiskLines(String... lines) {
             var text = new StringBuilder(THREE_WRITES).append("20 disk file vm=db from=alpha\n");
             for (int i = 0; i < lines.length; i++) {
                 text.append(
@@ -216,7 +216,7 @@ class HistoryCheckerTest {
 
         @Test
         void ignoresLinesFromBeforeTheRun() {
-            assertViolation(historyWithDisk("c1-1", "c1-2", "old"), RULE, "'old', was never sent");
+            assertViolation(historyWithDiskLines("c1-1", "c1-2", "old"), RULE, "'old', was never sent");
             assertNoViolation(
                     """
                     1 disk had vm=db lines=2
@@ -233,32 +233,32 @@ class HistoryCheckerTest {
         /** The run was interrupted while the disk was being read. */
         @Test
         void ignoresPartlyReadDisk() {
-            assertNoViolation(historyWithDisk("c1-1").replaceAll("\n.*whole.*", ""));
+            assertNoViolation(historyWithDiskLines("c1-1").replaceAll("\n.*whole.*", ""));
         }
 
         @Test
-        void unacknowledgedLineIsOptional() {
-            assertNoViolation(historyWithDisk("c1-1", "c1-2"));
-            assertNoViolation(historyWithDisk("c1-1", "c1-2", "c1-3"));
+        void unacknowledgedLineMayBeMissingFromDisk() {
+            assertNoViolation(historyWithDiskLines("c1-1", "c1-2"));
+            assertNoViolation(historyWithDiskLines("c1-1", "c1-2", "c1-3"));
         }
 
         @Test
         void detectsLostAcknowledgedLine() {
             assertViolation(
-                    historyWithDisk("c1-1"),
+                    historyWithDiskLines("c1-1"),
                     RULE,
                     "line 2 was acknowledged as 'c1-2', but the disk has nothing");
-            assertViolation(historyWithDisk(), RULE, "line 1 was acknowledged as 'c1-1'");
+            assertViolation(historyWithDiskLines(), RULE, "line 1 was acknowledged as 'c1-1'");
         }
 
         @Test
         void detectsDuplicateReorderedAndUnknownLines() {
             assertViolation(
-                    historyWithDisk("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is duplicated");
+                    historyWithDiskLines("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is duplicated");
             assertViolation(
-                    historyWithDisk("c1-2", "c1-1"), RULE, "'c1-2' is stored before 'c1-1'");
+                    historyWithDiskLines("c1-2", "c1-1"), RULE, "'c1-2' is stored before 'c1-1'");
             assertViolation(
-                    historyWithDisk("c1-1", "c1-2", "other"), RULE, "'other', was never sent");
+                    historyWithDiskLines("c1-1", "c1-2", "other"), RULE, "'other', was never sent");
         }
 
         @Test
@@ -465,7 +465,7 @@ class HistoryCheckerTest {
     }
 
     @Test
-    void longRunIsInconclusiveIfFaultNeverHitSomeLevel() {
+    void runOverOneHourIsInconclusiveUnlessFaultHitEveryLevel() {
         assertThat(checkRunEndingAt(3_601_000).inconclusiveReasons())
                 .contains("power never hit a VM at level system");
         assertThat(checkRunEndingAt(3_600_000).inconclusiveReasons())

@@ -77,22 +77,22 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
      * Runs libvirt commands that an administrator or a legacy backup job might apply to a running
      * VM.
      */
-    void interfereViaLibvirt() {
-        var server = libvirtOn(cluster.serverOf(name));
-        assertThat(server.tryRun("virsh backup-begin " + name).output())
+    void assertSurvivesManualLibvirtCommands() {
+        var libvirt = libvirtOn(cluster.serverOf(name));
+        assertThat(libvirt.tryRun("virsh backup-begin " + name).output())
                 .contains("error:", "block node");
         driver().assertUninterrupted(() ->
-                server.run(
+                libvirt.run(
                         "kill -KILL $(cat /run/libvirtd.pid); until libvirtd --daemon; do sleep 0.1; done; virsh domstate "
                                 + name));
-        virsh(server.name(), "suspend");
+        virsh(libvirt.name(), "suspend");
         awaitVmJsonContains("virsh resume " + name);
-        virsh(server.name(), "resume");
+        virsh(libvirt.name(), "resume");
         awaitProtected();
     }
 
     /** Migrates the VM while {@code virsh resume} runs in a loop on the source server. */
-    void migrate() {
+    void migrateDespiteVirshResume() {
         var from = cluster.serverOf(name);
         var to = cluster.otherServer(from);
         var virshOutput = new StringBuilder();
@@ -130,7 +130,7 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     void assertSurvivesPowerCut() {
         var server = cluster.serverOf(name);
         long epoch = cluster.epoch(name);
-        driver().assertKeepsWrites(() -> {
+        driver().assertNoWriteLost(() -> {
             cluster.lab().cutPower(server);
             cluster.awaitNewerEpoch(name, epoch, guest);
         });

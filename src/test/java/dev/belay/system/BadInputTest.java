@@ -139,7 +139,7 @@ class BadInputTest {
 
     /** The VM would fit on either server if nothing else ran there. */
     @Test
-    void vmWaitsWithExplanationWhenNoServerHasFreeMemory() {
+    void explainsWhyVmWaitsWhenNoServerHasEnoughMemory() {
         for (var server : List.of("alpha", "bravo")) {
             createVm(ControlPlaneLossTest.minimalVmSpecPinnedTo("on-" + server, server));
             cluster.awaitRunning("on-" + server);

@@ -76,8 +76,8 @@ class BriefOutageTest {
 
     @Test
     @Tag("smoke")
-    void vmsPauseDuringSwitchOutage() {
-        assertVmsSurviveSwitchOutage();
+    void vmsPauseDuringNetworkOutage() {
+        assertVmsSurviveNetworkOutage();
     }
 
     /**
@@ -85,19 +85,19 @@ class BriefOutageTest {
      * Pekko cluster without that server.
      */
     @Test
-    void colocatedVmsPauseDuringSwitchOutage() {
+    void colocatedVmsPauseDuringNetworkOutage() {
         var evacuatedServer = cluster.serverOf("mirrored");
         cluster.postServerAction(evacuatedServer, "/maintenance");
         cluster.awaitEvacuated(evacuatedServer);
         cluster.postServerAction(evacuatedServer, "/activate");
 
-        assertVmsSurviveSwitchOutage();
+        assertVmsSurviveNetworkOutage();
     }
 
-    private static void assertVmsSurviveSwitchOutage() {
+    private static void assertVmsSurviveNetworkOutage() {
         var before =
                 List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
-        var switchOutage =
+        var outage =
                 CompletableFuture.allOf(
                         cluster.lab().nodes().stream()
                                 .map(node ->
@@ -107,7 +107,7 @@ class BriefOutageTest {
                                 .toArray(CompletableFuture[]::new));
         awaitPaused("mirrored");
         awaitPaused("ephemeral");
-        switchOutage.join();
+        outage.join();
 
         awaitResumed("mirrored");
         awaitResumed("ephemeral");
@@ -164,20 +164,20 @@ class BriefOutageTest {
     }
 
     private static void disconnectOnce(String node, Duration duration) {
-        cluster.lab().flap(node, duration, duration);
+        cluster.lab().flapNetwork(node, duration, duration);
     }
 
     private static void awaitPaused(String vm) {
         await(vm + " pauses")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        cluster.lab().unpausedQemus(vm).isEmpty()
-                                && !cluster.lab().qemus(vm).isEmpty());
+                        cluster.lab().unpausedQemuProcesses(vm).isEmpty()
+                                && !cluster.lab().qemuProcesses(vm).isEmpty());
     }
 
     private static void awaitResumed(String vm) {
         await(vm + " resumes")
                 .atMost(ClusterDriver.TIMEOUT)
-                .until(() -> !cluster.lab().unpausedQemus(vm).isEmpty());
+                .until(() -> !cluster.lab().unpausedQemuProcesses(vm).isEmpty());
     }
 }

@@ -132,7 +132,7 @@ final class Browser implements AutoCloseable {
         poll().until(() -> {
             post(sessionUrl + "/url", Map.of("url", "about:blank"));
             post(sessionUrl + "/url", Map.of("url", url.toString()));
-            return !text("header").isEmpty();
+            return !visibleText("header").isEmpty();
         });
     }
 
@@ -148,13 +148,13 @@ final class Browser implements AutoCloseable {
     }
 
     /** Returns the visible text of the first element that matches a CSS selector. */
-    String text(String selector) {
+    String visibleText(String selector) {
         return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector))
                 .asText();
     }
 
     void awaitText(String selector, String... expectedTexts) {
-        poll().untilAsserted(() -> assertThat(text(selector)).as(selector).contains(expectedTexts));
+        poll().untilAsserted(() -> assertThat(visibleText(selector)).as(selector).contains(expectedTexts));
     }
 
     /**
@@ -206,7 +206,7 @@ final class Browser implements AutoCloseable {
         poll().pollInterval(Duration.ofMillis(10))
                 .until(() -> {
                     press(TAB);
-                    return text(":is(a, button):focus").startsWith(label);
+                    return visibleText(":is(a, button):focus").startsWith(label);
                 });
         press(ENTER);
     }
@@ -293,7 +293,7 @@ final class Browser implements AutoCloseable {
 
     void submitDialogAndAwaitClose(String label, String... namesAndValues) {
         openAndSubmitDialog(label, namesAndValues);
-        poll().untilAsserted(() -> assertThat(text("dialog[open]")).isEmpty());
+        poll().untilAsserted(() -> assertThat(visibleText("dialog[open]")).isEmpty());
     }
 
     /**

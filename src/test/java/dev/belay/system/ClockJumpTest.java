@@ -29,7 +29,7 @@ class ClockJumpTest {
      * process in turn, so that the cluster cannot rely on an in-memory timer.
      */
     @Test
-    void disarmingLastsRequestedDurationDespiteClockSkew() {
+    void failoverStaysDisarmedForFullDurationDespiteClockSkew() {
         var lab = cluster.lab();
         var offset = Duration.ofHours(2);
         for (var node : lab.nodes()) {
@@ -42,7 +42,7 @@ class ClockJumpTest {
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> {
                     startNanos.set(System.nanoTime());
-                    var response = disarm(lab, duration);
+                    var response = disarmFailover(lab, duration);
                     System.out.println("disarming: " + response);
                     assertThat(
                                     response.status() == 200
@@ -71,7 +71,7 @@ class ClockJumpTest {
         lab.nodes().forEach(node -> lab.shiftClock(node, Duration.ZERO));
     }
 
-    private static RawApi.Response disarm(Lab lab, Duration duration) {
+    private static RawApi.Response disarmFailover(Lab lab, Duration duration) {
         return RawApi.call(
                 lab,
                 "POST",

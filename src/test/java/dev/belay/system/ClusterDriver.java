@@ -35,7 +35,7 @@ record ClusterDriver(Lab lab) {
      * line of test data. The failover report must also mention that the failed node refused
      * connections.
      */
-    void assertFailedOverAfterRefusedConnections(
+    void assertFailedOverAfterNodeCrash(
             String vmName, GuestClient guest, String previousServer) {
         assertThat(serverOf(vmName)).isEqualTo(otherServer(previousServer));
         assertSingleQemu(vmName);
@@ -186,7 +186,7 @@ record ClusterDriver(Lab lab) {
         return report.path("steps").valueStream().map(step -> step.path("what").asText()).toList();
     }
 
-    String journalLeader() {
+    String raftLeader() {
         return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
     }
 
@@ -207,7 +207,7 @@ record ClusterDriver(Lab lab) {
      * reaches it.
      */
     void assertSingleQemu(String vmName) {
-        assertThat(lab.unpausedQemus(vmName)).as("running QEMUs of %s", vmName).hasSize(1);
+        assertThat(lab.unpausedQemuProcesses(vmName)).as("running QEMUs of %s", vmName).hasSize(1);
     }
 
     /**

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @Tag("disks")
 class ComponentFailureTest {
-    private static final String VM = "parts";
+    private static final String VM_NAME = "parts";
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
@@ -29,7 +29,7 @@ class ComponentFailureTest {
     @BeforeAll
     static void createVm() {
         cluster = new ClusterDriver(LAB.lab());
-        vm = MirroredVmDriver.create(cluster, VM);
+        vm = MirroredVmDriver.create(cluster, VM_NAME);
         vm.setProtectionLevel("component");
         vm.awaitMirrored();
     }
@@ -48,7 +48,7 @@ class ComponentFailureTest {
         await("VM migrates to the healthy disk")
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(server)));
+                .until(() -> cluster.serverOf(VM_NAME).equals(cluster.otherServer(server)));
     }
 
     @Test
@@ -64,27 +64,27 @@ class ComponentFailureTest {
     @ParameterizedTest
     @EnumSource(names = "DISK_(?!ERROR).*", mode = EnumSource.Mode.MATCH_ANY)
     void survivesLocalDiskFault(ComponentFault fault) {
-        var server = cluster.serverOf(VM);
+        var server = cluster.serverOf(VM_NAME);
         vm.assertUninterrupted(() -> {
             cluster.lab().injectFault(server, fault);
             awaitMigratedFrom(server);
         });
-        cluster.awaitRunning(VM);
-        assertThat(cluster.vm(VM).path("protection").asText()).isNotEqualTo("PROTECTED");
+        cluster.awaitRunning(VM_NAME);
+        assertThat(cluster.vm(VM_NAME).path("protection").asText()).isNotEqualTo("PROTECTED");
     }
 
     @ParameterizedTest
     @EnumSource(names = {"DISK_ERROR", "DISK_HANG", "DISK_READ_ONLY"})
     void survivesMirrorDiskFault(ComponentFault fault) {
-        var server = cluster.serverOf(VM);
+        var server = cluster.serverOf(VM_NAME);
         vm.assertUninterrupted(() -> {
             cluster.lab().injectFault(cluster.otherServer(server), fault);
             await("mirror is dropped")
                     .atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> cluster.vm(VM).path("secondary").isNull());
+                    .until(() -> cluster.vm(VM_NAME).path("secondary").isNull());
         });
-        assertThat(cluster.serverOf(VM)).isEqualTo(server);
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(server);
     }
 
     /**
@@ -93,15 +93,15 @@ class ComponentFailureTest {
      */
     @Test
     void survivesMirrorRunningOutOfSpace() {
-        var server = cluster.serverOf(VM);
+        var server = cluster.serverOf(VM_NAME);
         vm.assertUninterrupted(() ->
                 cluster.lab().injectFault(cluster.otherServer(server), ComponentFault.DISK_FULL));
-        assertThat(cluster.serverOf(VM)).isEqualTo(server);
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(server);
     }
 
     @Test
     void failsOverWhenDiskAndThenServerFail() {
-        var server = cluster.serverOf(VM);
+        var server = cluster.serverOf(VM_NAME);
         vm.assertFailsOver(() -> {
             cluster.lab().injectFault(server, ComponentFault.DISK_ERROR);
             cluster.lab().cutPower(server);
@@ -115,22 +115,22 @@ class ComponentFailureTest {
     @Test
     void keepsWritesWhenBothDisksFailInEitherOrder() {
         for (boolean localFailsFirst : new boolean[] {true, false}) {
-            var server = cluster.serverOf(VM);
+            var server = cluster.serverOf(VM_NAME);
             var firstFailedServer = localFailsFirst ? server : cluster.otherServer(server);
-            vm.assertKeepsWrites(() -> {
+            vm.assertNoWriteLost(() -> {
                 cluster.lab().injectFault(firstFailedServer, ComponentFault.DISK_ERROR);
                 await("VM runs without the failed disk")
                         .atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() ->
-                                cluster.serverOf(VM).equals(cluster.otherServer(firstFailedServer))
-                                        && cluster.vm(VM).path("secondary").isNull());
+                                cluster.serverOf(VM_NAME).equals(cluster.otherServer(firstFailedServer))
+                                        && cluster.vm(VM_NAME).path("secondary").isNull());
                 cluster.lab()
                         .injectFault(
                                 cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
                 await("QEMU has exited")
                         .atMost(ClusterDriver.TIMEOUT)
-                        .until(() -> cluster.lab().qemus(VM).isEmpty());
+                        .until(() -> cluster.lab().qemuProcesses(VM_NAME).isEmpty());
 
                 restoreProtection();
             });
@@ -146,7 +146,7 @@ class ComponentFailureTest {
                         .atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() ->
-                                cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
+                                cluster.vm(VM_NAME).path("protection").asText().equals("PROTECTED"));
             }
             vm.setProtectionLevel("component");
         });

@@ -290,14 +290,14 @@ class ConsoleLabTest {
         assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
     }
 
-    private void openPage(String node, String page) {
-        browser.open(LAB.lab().apiUri(node).resolve("/" + page));
+    private void openPage(String node, String urlFragment) {
+        browser.open(LAB.lab().apiUri(node).resolve("/" + urlFragment));
     }
 
-    private void awaitShopVmField(String field, String value) {
+    private void awaitShopVmField(String jsonPointer, String value) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(
-                        () -> assertThat(cluster.vm("shop").at(field).asText()).isEqualTo(value));
+                        () -> assertThat(cluster.vm("shop").at(jsonPointer).asText()).isEqualTo(value));
     }
 
     /**
@@ -320,7 +320,7 @@ class ConsoleLabTest {
         browser.type("m".repeat(20));
         browser.awaitTrue(LIT_PIXEL_COUNT + " > " + (litPixels + 500));
         browser.press(Browser.CTRL, "]");
-        assertThat(browser.text(":focus")).isEqualTo("Capture keyboard");
+        assertThat(browser.visibleText(":focus")).isEqualTo("Capture keyboard");
     }
 
     /**

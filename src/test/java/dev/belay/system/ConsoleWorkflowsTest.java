@@ -89,10 +89,10 @@ class ConsoleWorkflowsTest {
         browser.submitDialogAndAwaitClose("Eject");
         browser.submitDialogAndAwaitClose("Take snapshot", "as", "first");
         browser.submitDialogAndAwaitClose("Revert");
-        awaitNewVmProtectedWithDiskPath("/snapshots/");
+        awaitDiskPathAndProtection("/snapshots/");
         browser.submitDialogAndAwaitClose("Back up now", "to", directory.toString());
         browser.submitDialogAndAwaitClose("Restore");
-        awaitNewVmProtectedWithDiskPath(directory.toString());
+        awaitDiskPathAndProtection(directory.toString());
         browser.submitDialogAndAwaitClose("Schedule");
         browser.awaitText("#backups", "daily at 03:00", "Last backup");
         browser.awaitTrue("document.querySelectorAll('load-graph canvas').length === 4");
@@ -103,7 +103,7 @@ class ConsoleWorkflowsTest {
         browser.fill("text", "revert");
         browser.click("Filter");
         browser.awaitText(".events", "VM reverted");
-        assertThat(browser.text(".events")).doesNotContain("VM created");
+        assertThat(browser.visibleText(".events")).doesNotContain("VM created");
         browser.saveScreenshots("activity");
         browser.click("Storage");
         browser.awaitText("main", "root of new", "GiB free");
@@ -138,7 +138,7 @@ class ConsoleWorkflowsTest {
                 """;
         RawApi.call(LAB.lab(), "POST", "/api/v1/vms?start=false", sameNameSpec);
         browser.awaitText("#backups", "daily at", "No backups or snapshots");
-        assertThat(browser.text("#backups")).doesNotContain("Last backup");
+        assertThat(browser.visibleText("#backups")).doesNotContain("Last backup");
         RawApi.call(LAB.lab(), "POST", "/api/v1/vms/files/snapshots?as=early", "");
         browser.awaitText("#backups", "early", "Failed", "never run");
         browser.click("Delete…");
@@ -159,11 +159,11 @@ class ConsoleWorkflowsTest {
         assertThat(LAB.lab().get("/api/v1/vms/files/backups").orElseThrow()).hasSize(2);
     }
 
-    private void awaitNewVmProtectedWithDiskPath(String pathFragment) {
+    private void awaitDiskPathAndProtection(String pathFragment) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.vm("new").at("/disks/0/path").asText())
-                                .as(() -> browser.text(".tasks"))
+                                .as(() -> browser.visibleText(".tasks"))
                                 .contains(pathFragment));
         new DebianTestVm(LAB.lab(), "new", "").awaitProtected();
     }

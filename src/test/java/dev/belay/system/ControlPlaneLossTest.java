@@ -26,7 +26,7 @@ class ControlPlaneLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     /** Long enough to cause a failover if a server could not renew its lease. */
-    private static final Duration LINK_OUTAGE = Duration.ofSeconds(6);
+    private static final Duration LINK_OUTAGE_DURATION = Duration.ofSeconds(6);
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
@@ -43,7 +43,7 @@ class ControlPlaneLossTest {
         assertThat(cluster.epoch("web")).isEqualTo(epoch);
 
         // Check that the new coordinator restarts the VM when QEMU exits.
-        ProcessHandle.of(cluster.lab().qemus("web").getFirst().pid())
+        ProcessHandle.of(cluster.lab().qemuProcesses("web").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
         cluster.awaitNewerEpoch("web", epoch, guest);
@@ -57,7 +57,7 @@ class ControlPlaneLossTest {
         var guest = cluster.createVm("db", TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch("db");
         var bootId = guest.bootId();
-        var leader = cluster.journalLeader();
+        var leader = cluster.raftLeader();
         boolean runsOnLeader = leader.equals(cluster.serverOf("db"));
 
         cluster.lab().cutPower(leader);
@@ -71,7 +71,7 @@ class ControlPlaneLossTest {
         }
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> !cluster.journalLeader().equals(leader));
+                .until(() -> !cluster.raftLeader().equals(leader));
         cluster.assertSingleQemu("db");
         cluster.lab().start(leader);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
@@ -91,15 +91,15 @@ class ControlPlaneLossTest {
         }
         assertThat(cluster.serverOf("vm1")).isNotEqualTo(cluster.serverOf("vm2"));
         electServerAsLeader();
-        var initialQemus = qemus(vms);
+        var initialQemus = qemusByVm(vms);
 
         cluster.lab().cutNetwork("alpha", "bravo", Lab.Direction.BOTH);
-        await().during(LINK_OUTAGE)
+        await().during(LINK_OUTAGE_DURATION)
                 .atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(() -> assertThat(qemus(vms)).isEqualTo(initialQemus));
+                .untilAsserted(() -> assertThat(qemusByVm(vms)).isEqualTo(initialQemus));
         cluster.lab().healNetwork("alpha");
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
-        assertThat(qemus(vms)).isEqualTo(initialQemus);
+        assertThat(qemusByVm(vms)).isEqualTo(initialQemus);
         vms.forEach(cluster::deleteVm);
     }
 
@@ -113,15 +113,15 @@ class ControlPlaneLossTest {
                     cluster.lab().cutPower("witness");
                     await().atMost(ClusterDriver.TIMEOUT)
                             .ignoreExceptions()
-                            .until(() -> cluster.lab().servers().contains(cluster.journalLeader()));
+                            .until(() -> cluster.lab().servers().contains(cluster.raftLeader()));
                     cluster.lab().start("witness");
                     cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
-                    return cluster.lab().servers().contains(cluster.journalLeader());
+                    return cluster.lab().servers().contains(cluster.raftLeader());
                 });
     }
 
-    private Map<String, List<Lab.Qemu>> qemus(List<String> vms) {
-        return vms.stream().collect(Collectors.toMap(vm -> vm, cluster.lab()::qemus));
+    private Map<String, List<Lab.Qemu>> qemusByVm(List<String> vms) {
+        return vms.stream().collect(Collectors.toMap(vm -> vm, cluster.lab()::qemuProcesses));
     }
 
     @Test

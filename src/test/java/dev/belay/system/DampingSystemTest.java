@@ -26,7 +26,7 @@ class DampingSystemTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void failoverWaitsForEndOfDisarmPeriodEvenIfWitnessCrashes() {
+    void failoverStaysDisarmedForFullPeriodEvenIfWitnessCrashes() {
         var guest = cluster.createVm("held", TestVm.Disk.EPHEMERAL);
         var originalServer = cluster.serverOf("held");
         var epoch = cluster.epoch("held");
@@ -43,7 +43,7 @@ class DampingSystemTest {
         cluster.lab().crashNodeProcess("witness");
         cluster.lab().awaitReady("witness", ClusterDriver.TIMEOUT);
         cluster.lab().cutPower(originalServer);
-        var killedAt = Instant.now();
+        var powerCutAt = Instant.now();
         cluster.awaitNewerEpoch("held", epoch, guest);
 
         assertThat(cluster.serverOf("held")).isEqualTo(cluster.otherServer(originalServer));
@@ -62,7 +62,7 @@ class DampingSystemTest {
         cluster.deleteVm("held");
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
-        assumeThat(killedAt)
+        assumeThat(powerCutAt)
                 .as("the test is conclusive only if the server failed while failover was disarmed")
                 .isBefore(disarmedUntil);
     }
@@ -84,7 +84,7 @@ class DampingSystemTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(serverExplanations(flappingServer))
+                        assertThat(explanationsFromAllNodes(flappingServer))
                                 .allSatisfy(explanation ->
                                         assertThat(explanation)
                                                 .contains(
@@ -137,7 +137,7 @@ class DampingSystemTest {
     }
 
     /** Returns each node's explanation of the server's state. */
-    private List<String> serverExplanations(String server) {
+    private List<String> explanationsFromAllNodes(String server) {
         return cluster.lab().apiUris().stream()
                 .map(api ->
                         RawApi.call(api, "GET", "/api/v1/servers/" + server, "")

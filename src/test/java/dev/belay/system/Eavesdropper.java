@@ -52,11 +52,11 @@ final class Eavesdropper {
                 """);
     }
 
-    long encryptedPackets() throws IOException {
+    long encryptedPacketCount() throws IOException {
         return packetCount("encrypted");
     }
 
-    long plaintextPackets() throws IOException {
+    long plaintextPacketCount() throws IOException {
         return packetCount("readable");
     }
 

@@ -56,12 +56,12 @@ class FastPathTest {
         assertThat(runVmCommand("protect fast --level system")).contains("fastPath", "exit 1");
         assertThat(runVmCommand("backup fast --to " + backupDirectory))
                 .contains("on server " + mirrorServer, "exit 0");
-        try (var mirrorDiskToCorrupt =
+        try (var mirrorCopy =
                 new RandomAccessFile(
                         lab.disksDirectory(mirrorServer).resolve("legs/fast/data.raw").toFile(),
                         "rws")) {
-            mirrorDiskToCorrupt.seek(mirrorDiskToCorrupt.length() - (1 << 20));
-            mirrorDiskToCorrupt.write(1);
+            mirrorCopy.seek(mirrorCopy.length() - (1 << 20));
+            mirrorCopy.write(1);
         }
         assertThat(runVmCommand("verify fast --no-repair"))
                 .contains("at least 512 bytes", "exit 1");
@@ -73,7 +73,7 @@ class FastPathTest {
         assertThat(runVmCommand("verify fast")).contains("are identical", "exit 0");
 
         long epoch = cluster.epoch(VM);
-        mirroredVm.assertKeepsWrites(() -> {
+        mirroredVm.assertNoWriteLost(() -> {
             lab.injectFault(primaryServer, ComponentFault.DISK_HANG);
             cluster.awaitNewerEpoch(VM, epoch, mirroredVm.guest());
         });

@@ -89,7 +89,7 @@ class FenceAgentTest {
             assertThat(lab.processIds(originalServer)).isNotEmpty();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(lab.unpausedQemus(VM))
+                            assertThat(lab.unpausedQemuProcesses(VM))
                                     .extracting(Lab.Qemu::node)
                                     .containsExactly(cluster.otherServer(originalServer)));
             lab.healNetwork(originalServer);

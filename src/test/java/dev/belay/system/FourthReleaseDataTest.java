@@ -31,7 +31,7 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Path LAB_HOME = Path.of("/var/tmp/belay-recording");
     private static final Path SHARED_DIRECTORY = Path.of("/var/tmp/belay-0.3.0");
 
-    @TempDir static Path directory;
+    @TempDir static Path tempDir;
 
     @RegisterExtension
     static final LabExtension LAB =
@@ -55,9 +55,9 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
             throw new UncheckedIOException(e);
         }
         return RECORDING
-                .unpack(options, directory)
+                .unpack(options, tempDir)
                 .withHome(LAB_HOME)
-                .withEnvironment(RecordedTime.environment(SIMULATED_RESTART_TIME, directory));
+                .withEnvironment(RecordedTime.environment(SIMULATED_RESTART_TIME, tempDir));
     }
 
     @AfterAll
@@ -66,7 +66,7 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     }
 
     @Test
-    void listsSameBackupsSnapshotsAndDisks() {
+    void listsRecordedBackupsSnapshotsAndDisks() {
         assertEventually(
                 () -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
         assertEventually(() ->

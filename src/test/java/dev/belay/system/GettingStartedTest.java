@@ -42,11 +42,11 @@ class GettingStartedTest {
         var initOutput = machines.run("alpha", "belay init");
         assertThat(machines.run("bravo", firstMatch("belay join .*", initOutput).group()))
                 .contains("bravo is up");
-        var addOutput = machines.run("alpha", "belay server add");
+        var serverAddOutput = machines.run("alpha", "belay server add");
         assertThat(
                         machines.run(
                                 "witness",
-                                firstMatch("belay join .*", addOutput).group() + " --witness"))
+                                firstMatch("belay join .*", serverAddOutput).group() + " --witness"))
                 .contains("witness is up");
     }
 
@@ -126,7 +126,7 @@ class GettingStartedTest {
             Browser browser, String button, String... namesAndValues) {
         browser.openAndSubmitDialog(button, namesAndValues);
         browser.awaitText("dialog", "Close");
-        var text = browser.text("dialog .copy");
+        var text = browser.visibleText("dialog .copy");
         browser.click("Close");
         return text;
     }

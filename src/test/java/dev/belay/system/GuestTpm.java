@@ -75,8 +75,8 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
         return "%04x%s".formatted(hex.length() / 2, hex);
     }
 
-    private String sendWithSession(String command) throws IOException {
-        return send("8002", command);
+    private String sendWithSession(String commandHex) throws IOException {
+        return send("8002", commandHex);
     }
 
     /**
@@ -84,11 +84,11 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
      *
      * @param tag 8002 if the command has an authorization session, otherwise 8001
      */
-    private String send(String tag, String command) throws IOException {
+    private String send(String tag, String commandHex) throws IOException {
         var response =
                 guest.runShell(
                                 "echo %s%08x%s | xxd -r -p >/tmp/command; exec 3<>/dev/tpm0; dd if=/tmp/command bs=4k >&3; dd bs=4k count=1 <&3 | xxd -p"
-                                        .formatted(tag, 6 + command.length() / 2, command))
+                                        .formatted(tag, 6 + commandHex.length() / 2, commandHex))
                         .replace(" ", "");
         assertThat(response).as("the TPM's response").matches("800[12].{8}0{8}.*");
         return response.substring(20);

@@ -61,13 +61,13 @@ class HungDiskLockstepTest {
     }
 
     @Test
-    void primaryContinuesWhenSecondaryDiskHangs() throws Exception {
+    void primaryContinuesWhenDiskOfSecondaryHangs() throws Exception {
         ensurePrimaryOn(HEALTHY_SERVER);
         assertSurvivesHungDisk();
     }
 
     @Test
-    void secondaryTakesOverWhenPrimaryDiskHangs() throws Exception {
+    void secondaryTakesOverWhenDiskOfPrimaryHangs() throws Exception {
         ensurePrimaryOn(SERVER_WITH_HUNG_DISK);
         assertSurvivesHungDisk();
     }

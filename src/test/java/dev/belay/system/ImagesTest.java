@@ -40,7 +40,7 @@ class ImagesTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(call("GET", IMAGES_PATH, "").body())
+                        assertThat(callApi("GET", IMAGES_PATH, "").body())
                                 .hasSize(2)
                                 .allSatisfy(image ->
                                         assertThat(image.path("servers"))
@@ -48,7 +48,7 @@ class ImagesTest {
                                                 .hasSize(2)));
 
         var response =
-                call(
+                callApi(
                         "POST",
                         "/api/v1/vms",
                         """
@@ -60,7 +60,7 @@ class ImagesTest {
         awaitBooted();
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm("imaged").path("protection").asText().equals("PROTECTED"));
-        assertThat(call("DELETE", IMAGES_PATH + "/boot", "").errorText())
+        assertThat(callApi("DELETE", IMAGES_PATH + "/boot", "").errorText())
                 .contains("in use by VM imaged");
 
         var server = cluster.serverOf("imaged");
@@ -79,11 +79,11 @@ class ImagesTest {
     }
 
     private static void addImage(String name, Path file) {
-        assertThat(call("PUT", IMAGES_PATH + "/" + name + "?from=" + file, "").status())
+        assertThat(callApi("PUT", IMAGES_PATH + "/" + name + "?from=" + file, "").status())
                 .isEqualTo(200);
     }
 
-    private static RawApi.Response call(String method, String path, String json) {
+    private static RawApi.Response callApi(String method, String path, String json) {
         return RawApi.call(LAB.lab(), method, path, json);
     }
 

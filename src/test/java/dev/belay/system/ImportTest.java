@@ -3,7 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.bench.EsxiSnapshot;
+import dev.belay.bench.EsxiSnapshotFormat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -35,20 +35,20 @@ class ImportTest {
         var baseDisk = new byte[24 << 20];
         random.nextBytes(baseDisk);
         Files.write(directory.resolve("base-flat.vmdk"), baseDisk);
-        EsxiSnapshot.writeBaseDescriptor(directory, baseDisk.length);
-        EsxiSnapshot.VMFS_SPARSE.write(
+        EsxiSnapshotFormat.writeBaseDescriptor(directory, baseDisk.length);
+        EsxiSnapshotFormat.VMFS_SPARSE.write(
                 directory,
                 "base",
                 baseDisk.length,
-                EsxiSnapshot.randomChanges(random, baseDisk.length, 3000));
+                EsxiSnapshotFormat.randomChanges(random, baseDisk.length, 3000));
         // The seSparse format splits a block number into two bit fields. More than 4096 changed
         // blocks are needed to use both fields.
         var vmx =
-                EsxiSnapshot.SE_SPARSE.write(
+                EsxiSnapshotFormat.SE_SPARSE.write(
                         directory,
                         "vmfsSparse",
                         baseDisk.length,
-                        EsxiSnapshot.randomChanges(random, baseDisk.length, 4500));
+                        EsxiSnapshotFormat.randomChanges(random, baseDisk.length, 4500));
 
         Script.run(
                 "../../belay",
@@ -90,7 +90,7 @@ class ImportTest {
                         "-cp",
                         "../../cluster-node/target/test-classes:"
                                 + System.getProperty("java.class.path"),
-                        "dev.belay.importer.Exports",
+                        "dev.belay.importer.ExportWriter",
                         format,
                         directory.toString(),
                         DebianTestVm.artifactPath("disk").toString(),

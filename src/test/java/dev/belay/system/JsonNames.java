@@ -56,8 +56,8 @@ final class JsonNames {
     }
 
     private void visit(String path, JavaType type) throws IOException {
-        for (var argument : type.getBindings().getTypeParameters()) {
-            visit(path, argument);
+        for (var typeArgument : type.getBindings().getTypeParameters()) {
+            visit(path, typeArgument);
         }
         if (type.isArrayType()) {
             visit(path, type.getContentType());
@@ -118,8 +118,8 @@ final class JsonNames {
         var serializer = mapper.getSerializerProviderInstance().findValueSerializer(type, null);
         for (var properties = serializer.properties(); properties.hasNext(); ) {
             var property = properties.next();
-            int position = components.indexOf(property.getMember().getName());
-            writtenProperties.add(property.getName() + (position < 0 ? "()" : "@" + position));
+            int componentIndex = components.indexOf(property.getMember().getName());
+            writtenProperties.add(property.getName() + (componentIndex < 0 ? "()" : "@" + componentIndex));
             visit(label + "." + property.getName(), property.getType());
         }
         return writtenProperties;

@@ -71,7 +71,7 @@ class LibvirtTest {
                 .isEqualTo(originalHardware);
         tpm.assertSecretsReadable();
         tpm.sealNewSecret();
-        vm.migrate();
+        vm.migrateDespiteVirshResume();
         vm.assertSurvivesDiskFailure();
         vm.assertSurvivesPowerCut();
         tpm.assertSecretsReadable();
@@ -115,11 +115,11 @@ class LibvirtTest {
                 .doesNotContain("s3cret");
         assertThat(alpha.run("stat -c %a " + LAB.lab().directory() + "/alpha/data/journal"))
                 .isEqualTo("700");
-        vm.migrate();
+        vm.migrateDespiteVirshResume();
         vm.assertSurvivesPowerCut();
 
         var server = vm.libvirtOn(cluster.serverOf("db"));
-        vm.interfereViaLibvirt();
+        vm.assertSurvivesManualLibvirtCommands();
         server.run("truncate -s 1M /tmp/extra; virsh attach-disk db /tmp/extra vdb");
         vm.awaitVmJsonContains("was changed in libvirt while");
         vm.runBelayVmCommand("alpha", "stop --wait");
@@ -143,7 +143,7 @@ class LibvirtTest {
         var manualStart = alpha.tryRun("virsh start db");
         LAB.lab().resume("alpha");
         assertThat(manualStart.output()).contains("belay vm start db");
-        assertThat(LAB.lab().qemus("db")).isEmpty();
+        assertThat(LAB.lab().qemuProcesses("db")).isEmpty();
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
 
         vm.runBelayVmCommand("alpha", "change --from-libvirt");
@@ -224,13 +224,13 @@ class LibvirtTest {
     }
 
     @Test
-    void consoleOffersOnlyActionsSupportedByAdoptedVm(@TempDir Path directory) throws IOException {
+    void webConsoleOffersOnlyActionsSupportedByAdoptedVm(@TempDir Path directory) throws IOException {
         var vm = AdoptedVm.install(cluster, "mail", IMAGE_DIRECTORY, "");
         vm.runBelayVmCommand("alpha", "adopt --mirror");
         try (var browser = new Browser(directory)) {
             browser.open(LAB.lab().apiUri("witness").resolve("/#/vm/mail"));
             browser.awaitText("#devices", "belay vm change mail --from-libvirt");
-            assertThat(browser.text("main")).doesNotContain("Serial console", "Add disk");
+            assertThat(browser.visibleText("main")).doesNotContain("Serial console", "Add disk");
             browser.click("Edit…");
             browser.awaitText("dialog", "Memory and CPUs are set in libvirt.");
             browser.fill("description", "Mail server");
@@ -243,7 +243,7 @@ class LibvirtTest {
             browser.saveScreenshots("adopted");
             browser.click("Change protection level…");
             browser.awaitText("dialog", "restart:", "component:");
-            assertThat(browser.text("dialog")).doesNotContain("system:");
+            assertThat(browser.visibleText("dialog")).doesNotContain("system:");
             browser.click("Cancel");
 
             browser.submitDialogAndAwaitClose("Power off");

@@ -34,12 +34,12 @@ final class LinkChecker {
     }
 
     /** Checks every page in the directory. Fails if a link leads outside the directory. */
-    static void checkAllPages(Path manualDirectory) throws IOException {
-        try (var files = Files.list(manualDirectory)) {
+    static void checkAllPages(Path docsDirectory) throws IOException {
+        try (var files = Files.list(docsDirectory)) {
             var pages = files.filter(file -> file.toString().endsWith(".md")).toList();
-            assertThat(pages).as("pages in %s", manualDirectory).isNotEmpty();
+            assertThat(pages).as("pages in %s", docsDirectory).isNotEmpty();
             for (var page : pages) {
-                checkPage(page, manualDirectory);
+                checkPage(page, docsDirectory);
             }
         }
     }

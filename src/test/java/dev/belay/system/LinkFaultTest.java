@@ -63,10 +63,10 @@ class LinkFaultTest {
     @EnumSource(Lab.Direction.class)
     void vmFailsOverFromPartitionedServer(Lab.Direction direction) {
         var originalServer = cluster.serverOf(VM);
-        var epoch = cluster.epoch(VM);
+        var originalEpoch = cluster.epoch(VM);
 
         cluster.lab().cutNetwork(originalServer, direction);
-        cluster.awaitNewerEpoch(VM, epoch, guest);
+        cluster.awaitNewerEpoch(VM, originalEpoch, guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(originalServer));
         assertThat(cluster.lab().serversRunning(VM))
                 .containsExactly(cluster.otherServer(originalServer));
@@ -84,7 +84,7 @@ class LinkFaultTest {
                                 CompletableFuture.runAsync(
                                         () ->
                                                 cluster.lab()
-                                                        .flap(
+                                                        .flapNetwork(
                                                                 server,
                                                                 Duration.ofSeconds(1),
                                                                 FLAP_DURATION),

@@ -132,9 +132,9 @@ class LockstepQuorumLossTest {
                 .untilAsserted(() ->
                         assertThat(SERVERS)
                                 .allSatisfy(server -> {
-                                    assertThat(viewFromWitness(server).path("state").asText())
+                                    assertThat(serverAsSeenByWitness(server).path("state").asText())
                                             .isEqualTo("frozen");
-                                    assertThat(viewFromWitness(server).path("explanation").asText())
+                                    assertThat(serverAsSeenByWitness(server).path("explanation").asText())
                                             .contains("Fencing is suspended", "more than half");
                                 }));
 
@@ -149,12 +149,12 @@ class LockstepQuorumLossTest {
     /** Returns each server's incarnation, a counter that increases when the server is fenced. */
     private static List<String> incarnations() {
         return SERVERS.stream()
-                .map(server -> viewFromWitness(server).path("incarnation").asText())
+                .map(server -> serverAsSeenByWitness(server).path("incarnation").asText())
                 .toList();
     }
 
     /** Returns the server's state as seen from the side that has the quorum. */
-    private static JsonNode viewFromWitness(String server) {
+    private static JsonNode serverAsSeenByWitness(String server) {
         return RawApi.call(
                         LAB.lab().apiUri(WITNESSES.getFirst()),
                         "GET",
@@ -182,7 +182,7 @@ class LockstepQuorumLossTest {
 
     private static void assertSurvivesPartition(Runnable partition, Duration duration) {
         lockstepVm.awaitLockstep();
-        var replicas = lockstepVm.qemus();
+        var replicas = lockstepVm.qemuProcesses();
         assertThat(replicas).hasSize(2);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
@@ -194,7 +194,7 @@ class LockstepQuorumLossTest {
                 .until(() -> System.nanoTime() - startNanos > duration.toNanos());
         lockstepVm.awaitReplies();
         lockstepVm.appendLine();
-        assertThat(lockstepVm.qemus()).isEqualTo(replicas);
+        assertThat(lockstepVm.qemuProcesses()).isEqualTo(replicas);
         lockstepVm.assertNoClientErrors();
     }
 

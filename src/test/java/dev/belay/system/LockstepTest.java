@@ -121,7 +121,7 @@ class LockstepTest {
         var lineCount = lockstepVm.appendLine();
         var bootId = lockstepVm.guest().bootId().orElseThrow();
         // Look up the process now, because the sync may finish within a second.
-        var qemu = ProcessHandle.of(lockstepVm.qemu(lockstepVm.primary()).pid()).orElseThrow();
+        var qemu = ProcessHandle.of(lockstepVm.qemuProcessOn(lockstepVm.primary()).pid()).orElseThrow();
         try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             postVmAction("/protect?level=system");
             await().atMost(ClusterDriver.TIMEOUT)
@@ -131,7 +131,7 @@ class LockstepTest {
             qemu.destroyForcibly();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(lockstepVm.qemus())
+                            assertThat(lockstepVm.qemuProcesses())
                                     .hasSize(2)
                                     .noneMatch(replica -> replica.pid() == qemu.pid()));
             lockstepVm.awaitLockstep();
@@ -159,7 +159,7 @@ class LockstepTest {
     void allQemuConnectionsUseTcpNoDelay() {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(lockstepVm.qemus())
+                        assertThat(lockstepVm.qemuProcesses())
                                 .hasSize(2)
                                 .allSatisfy(qemu ->
                                         assertThat(TcpConnections.noDelayFlags(qemu.pid()))
@@ -225,8 +225,8 @@ class LockstepTest {
     void onlySecondarySurvivesWhenPrimaryIsPartitioned() {
         var primary = lockstepVm.primary();
         var secondary = lockstepVm.secondary();
-        var loser = lockstepVm.qemu(primary);
-        var winner = lockstepVm.qemu(secondary);
+        var loser = lockstepVm.qemuProcessOn(primary);
+        var winner = lockstepVm.qemuProcessOn(secondary);
         try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> cluster.lab().cutNetwork(primary, Lab.Direction.BOTH), secondary);
@@ -234,10 +234,10 @@ class LockstepTest {
             // the lease expires.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(cluster.lab().unpausedQemus(VM)).containsExactly(winner));
+                            assertThat(cluster.lab().unpausedQemuProcesses(VM)).containsExactly(winner));
             cluster.lab().healNetwork(primary);
             LockstepVmDriver.awaitKilled(loser);
-            assertThat(lockstepVm.qemus()).contains(winner);
+            assertThat(lockstepVm.qemuProcesses()).contains(winner);
             assertThat(splitBrainMonitor.sampleCount()).isPositive();
             splitBrainMonitor.assertNoViolation();
         }
@@ -250,7 +250,7 @@ class LockstepTest {
         var primary = lockstepVm.primary();
         var failoversBefore = lockstepVm.vmJson().path("failovers").asInt();
         var initialPidsAndIncarnations = pidsAndIncarnations();
-        var replicas = lockstepVm.qemus();
+        var replicas = lockstepVm.qemuProcesses();
         try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> {
@@ -268,7 +268,7 @@ class LockstepTest {
             replicas.stream()
                     .filter(replica -> !replica.node().equals(winner))
                     .forEach(LockstepVmDriver::awaitKilled);
-            assertThat(lockstepVm.qemu(winner)).isIn(replicas);
+            assertThat(lockstepVm.qemuProcessOn(winner)).isIn(replicas);
             // The witness still reaches both servers, so neither is fenced, however long the outage
             // lasts.
             await().during(LINK_OUTAGE)
@@ -416,7 +416,7 @@ class LockstepTest {
      */
     @Test
     void lockstepSurvivesWitnessLossAndWitnessBecomesLeaderAgain() {
-        var initialState = lockstepState();
+        var initialFingerprint = pairFingerprint();
         // Force one of the servers to become the leader.
         LAB.lab().cutPower("witness");
         try {
@@ -428,7 +428,7 @@ class LockstepTest {
                                     .ignoreExceptions()
                                     .until(() -> lockstepVm.vmJson().path("current").asBoolean()),
                     "");
-            assertThat(lockstepState()).isEqualTo(initialState);
+            assertThat(pairFingerprint()).isEqualTo(initialFingerprint);
         } finally {
             LAB.lab().start("witness");
         }
@@ -438,7 +438,7 @@ class LockstepTest {
     }
 
     /** Returns values that would change if either replica failed or restarted. */
-    private static List<Object> lockstepState() {
+    private static List<Object> pairFingerprint() {
         var vm = lockstepVm.vmJson();
         return List.of(
                 vm.path("state").asText(),
@@ -446,7 +446,7 @@ class LockstepTest {
                 vm.path("secondary").asText(),
                 vm.path("epoch").asLong(),
                 vm.path("failovers").asInt(),
-                lockstepVm.qemus());
+                lockstepVm.qemuProcesses());
     }
 
     /**
@@ -456,7 +456,7 @@ class LockstepTest {
     private static void awaitLeaderAmong(List<String> nodes) {
         await().atMost(ClusterDriver.TIMEOUT.multipliedBy(2))
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(cluster.journalLeader()).isIn(nodes));
+                .untilAsserted(() -> assertThat(cluster.raftLeader()).isIn(nodes));
     }
 
     /** Reboots the VM, and returns once it is in lockstep. Its guest may still be booting then. */

@@ -177,19 +177,19 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     /** Returns the VM's QEMU processes. */
-    List<Lab.Qemu> qemus() {
-        return cluster.lab().qemus(VM);
+    List<Lab.Qemu> qemuProcesses() {
+        return cluster.lab().qemuProcesses(VM);
     }
 
-    Lab.Qemu qemu(String server) {
-        return qemus().stream()
+    Lab.Qemu qemuProcessOn(String server) {
+        return qemuProcesses().stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()
                 .orElseThrow();
     }
 
     void signalQemu(String server, String signal) {
-        var pid = qemu(server).pid();
+        var pid = qemuProcessOn(server).pid();
         try {
             assertThat(
                             new ProcessBuilder("kill", "-" + signal, Long.toString(pid))

@@ -95,7 +95,7 @@ class MirrorTest {
     void restartsOnSameServerWhenQemuCrashes() {
         var initialState = cluster.vm(VM);
         var lineCount = guest.appendLineToDisk("kept").orElseThrow();
-        var qemu = cluster.lab().qemus(VM).getFirst();
+        var qemu = cluster.lab().qemuProcesses(VM).getFirst();
         ProcessHandle.of(qemu.pid()).orElseThrow().destroyForcibly();
         cluster.awaitNewerEpoch(VM, initialState.path("epoch").asLong(), guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(initialState.path("primary").asText());

@@ -47,7 +47,7 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
      */
     void assertFailsOver(Runnable disruption) {
         var initialState = cluster.vm(name);
-        assertKeepsWrites(() -> {
+        assertNoWriteLost(() -> {
             disruption.run();
             cluster.awaitNewerEpoch(name, initialState.path("epoch").asLong(), guest);
         });
@@ -59,7 +59,7 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
      * Runs the disruption while a client appends lines, and asserts that no acknowledged line is
      * lost. The disruption must terminate the guest, and return only when the guest runs again.
      */
-    void assertKeepsWrites(Runnable disruption) {
+    void assertNoWriteLost(Runnable disruption) {
         var initialLineCount = guest.diskLineCount();
         int acknowledgedCount;
         try (var writer = startWriter()) {

@@ -62,11 +62,11 @@ class MissingQemuTest {
     /** The VM falls back to disk mirroring, which works with any QEMU. */
     @Test
     void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
-        var rejectIncomingPrelude =
+        var failIncomingMigration =
                 "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
             try (var _ =
-                    overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncomingPrelude))) {
+                    overrideQemu("bravo", writeQemuWrapper("no-incoming", failIncomingMigration))) {
                 var vm =
                         TestVm.of("single")
                                 .withLevel("SYSTEM")
@@ -93,17 +93,17 @@ class MissingQemuTest {
      */
     @Test
     void maintenanceRestartsUnmigratableVmOnlyOnRequest() throws IOException {
-        var newerVersionPrelude =
+        var reportNewerVersion =
                 "case \" $* \" in *' --version '*) echo QEMU emulator version 11.99.0; exit ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = overrideQemu("bravo", writeQemuWrapper("newer", newerVersionPrelude))) {
+            try (var _ = overrideQemu("bravo", writeQemuWrapper("newer", reportNewerVersion))) {
                 // The VM must start on bravo, which reports the newer QEMU. Migration is refused
                 // only from a newer to an older QEMU.
                 cluster.postServerAction("alpha", "/maintenance");
                 var guest = cluster.createVmWithDiskData("stays");
                 cluster.postServerAction("alpha", "/activate");
                 var evacuatedServer = cluster.serverOf("stays");
-                var epoch = cluster.epoch("stays");
+                var originalEpoch = cluster.epoch("stays");
 
                 cluster.postServerAction(evacuatedServer, "/maintenance");
                 await().atMost(ClusterDriver.TIMEOUT)
@@ -118,10 +118,10 @@ class MissingQemuTest {
                             assertThat(remainingVm.path("moves").asBoolean()).isFalse();
                             assertThat(remainingVm.path("why").asText()).contains("--restart-vms");
                         });
-                assertThat(cluster.epoch("stays")).isEqualTo(epoch);
+                assertThat(cluster.epoch("stays")).isEqualTo(originalEpoch);
 
                 cluster.postServerAction(evacuatedServer, "/maintenance?restartVms=true");
-                cluster.awaitNewerEpoch("stays", epoch, guest);
+                cluster.awaitNewerEpoch("stays", originalEpoch, guest);
                 assertThat(cluster.serverOf("stays"))
                         .isEqualTo(cluster.otherServer(evacuatedServer));
                 assertThat(guest.diskLineCount()).isEqualTo(1);
@@ -183,15 +183,15 @@ class MissingQemuTest {
      * configuration.
      */
     private ConfigOverride overrideQemu(String node, String qemu) throws IOException {
-        var config = cluster.lab().configFile(node);
-        var originalConfig = Files.readString(config);
+        var configFile = cluster.lab().configFile(node);
+        var originalConfig = Files.readString(configFile);
         ConfigOverride override =
                 () -> {
-                    Files.writeString(config, originalConfig);
+                    Files.writeString(configFile, originalConfig);
                     restartNode(node);
                 };
         try {
-            Files.writeString(config, originalConfig + "\nbelay.qemu.system = \"" + qemu + "\"\n");
+            Files.writeString(configFile, originalConfig + "\nbelay.qemu.system = \"" + qemu + "\"\n");
             restartNode(node);
             return override;
         } catch (AssertionError | RuntimeException e) {

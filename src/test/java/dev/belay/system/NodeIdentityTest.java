@@ -115,7 +115,7 @@ class NodeIdentityTest {
 
     @Test
     void rejectsDuplicateNameFromAnotherAddress() throws Exception {
-        var initialQemus = startVm("alone");
+        var initialQemus = startVmAndListQemus("alone");
         var server = cluster.otherServer(cluster.serverOf("alone"));
         try (var alternateAddress = new AlternateAddress(cluster.lab(), server, "witness")) {
             assertThat(
@@ -141,14 +141,14 @@ class NodeIdentityTest {
                 duplicateNode.destroyForcibly().waitFor();
             }
         }
-        assertUndisturbed("alone", initialQemus);
+        assertVmNotRestarted("alone", initialQemus);
         cluster.deleteVm("alone");
     }
 
     /** The marker file "begins-anew" exists until the readmitted voter has caught up. */
     @Test
     void serverThatLostDataDoesNotVoteUntilReadmitted() throws Exception {
-        var initialQemus = startVm("kept");
+        var initialQemus = startVmAndListQemus("kept");
         var server = cluster.otherServer(cluster.serverOf("kept"));
         var lab = cluster.lab();
 
@@ -158,8 +158,8 @@ class NodeIdentityTest {
         awaitLogged(server, "voter " + server + " is missing");
         awaitLogged(server, "code 4; not restarting");
         assertLogged(server, "belay server readmit " + server);
-        createStoppedVm("meanwhile", server);
-        assertUndisturbed("kept", initialQemus);
+        createVmViaOtherServer("meanwhile", server);
+        assertVmNotRestarted("kept", initialQemus);
 
         lab.post("/api/v1/servers/" + server + "/readmit");
         // Retry, because the node's parent process, which logged "not restarting", may not have
@@ -171,13 +171,13 @@ class NodeIdentityTest {
                 .until(() ->
                         Files.notExists(lab.dataDirectory(server).resolve("journal/begins-anew")));
         awaitVmsVisible(server, "kept", "meanwhile");
-        assertUndisturbed("kept", initialQemus);
+        assertVmNotRestarted("kept", initialQemus);
         List.of("kept", "meanwhile").forEach(cluster::deleteVm);
     }
 
     @Test
     void serverReportsFullJournalDiskAndRecoversWhenSpaceIsFreed() throws Exception {
-        var initialQemus = startVm("db");
+        var initialQemus = startVmAndListQemus("db");
         var server = cluster.otherServer(cluster.serverOf("db"));
         try (var disk = SmallJournalDisk.mount(cluster.lab(), server)) {
             cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
@@ -199,13 +199,13 @@ class NodeIdentityTest {
                                                     .path("why")
                                                     .asText())
                                     .contains("is full"));
-            createStoppedVm("meanwhile", server);
-            assertUndisturbed("db", initialQemus);
+            createVmViaOtherServer("meanwhile", server);
+            assertVmNotRestarted("db", initialQemus);
 
             disk.freeUpSpace();
             cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
             awaitVmsVisible(server, "db", "meanwhile", largeVms.getFirst(), largeVms.getLast());
-            assertUndisturbed("db", initialQemus);
+            assertVmNotRestarted("db", initialQemus);
             assertThat(cluster.lab().lastLogLines(server, 10_000))
                     .as("node stays in the same cluster generation")
                     .noneMatch(line -> line.contains("superseded this node's generation"));
@@ -241,16 +241,16 @@ class NodeIdentityTest {
     }
 
     /** Starts a VM, and returns its QEMU processes. */
-    private List<Lab.Qemu> startVm(String vm) {
+    private List<Lab.Qemu> startVmAndListQemus(String vm) {
         cluster.lab().createVm(TestVm.of(vm).withoutGuest());
         cluster.awaitRunning(vm);
-        return cluster.lab().qemus(vm);
+        return cluster.lab().qemuProcesses(vm);
     }
 
     /** Asserts that the VM still runs in the same single process. */
-    private void assertUndisturbed(String vm, List<Lab.Qemu> initialQemus) {
+    private void assertVmNotRestarted(String vm, List<Lab.Qemu> initialQemus) {
         assertThat(initialQemus).hasSize(1);
-        assertThat(cluster.lab().qemus(vm)).isEqualTo(initialQemus);
+        assertThat(cluster.lab().qemuProcesses(vm)).isEqualTo(initialQemus);
         assertThat(cluster.epoch(vm)).isEqualTo(1);
     }
 
@@ -258,7 +258,7 @@ class NodeIdentityTest {
      * Creates a stopped VM through the other server, which shows that the remaining nodes have a
      * quorum.
      */
-    private void createStoppedVm(String vm, String failedServer) {
+    private void createVmViaOtherServer(String vm, String failedServer) {
         var api = cluster.lab().apiUri(cluster.otherServer(failedServer));
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
@@ -338,10 +338,10 @@ class NodeIdentityTest {
         var process = startNode(machine, config);
         try {
             assertThat(process.waitFor(ClusterDriver.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
-                    .as("a second node named %s has exited: %s", name, logFile())
+                    .as("a second node named %s has exited: %s", name, duplicateLogFile())
                     .isTrue();
             assertThat(process.exitValue()).isNotZero();
-            return Files.readString(logFile());
+            return Files.readString(duplicateLogFile());
         } finally {
             process.destroyForcibly();
         }
@@ -355,11 +355,11 @@ class NodeIdentityTest {
         command.add(file.toString());
         return new ProcessBuilder(command)
                 .redirectErrorStream(true)
-                .redirectOutput(logFile().toFile())
+                .redirectOutput(duplicateLogFile().toFile())
                 .start();
     }
 
-    private Path logFile() {
+    private Path duplicateLogFile() {
         return directory.resolve("node.log");
     }
 

@@ -48,8 +48,8 @@ class OldestLibvirtTest {
                                                         + "/web-*"))
                                 .output())
                 .contains("would remove it from libvirt");
-        vm.interfereViaLibvirt();
-        vm.migrate();
+        vm.assertSurvivesManualLibvirtCommands();
+        vm.migrateDespiteVirshResume();
         vm.assertSurvivesDiskFailure();
         vm.assertSurvivesPowerCut();
         vm.releaseAndBootInLibvirt();

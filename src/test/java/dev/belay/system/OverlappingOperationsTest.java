@@ -129,10 +129,10 @@ class OverlappingOperationsTest {
         awaitTaskOutcome("DONE");
     }
 
-    private JsonNode awaitTaskOutcome(String state) {
+    private JsonNode awaitTaskOutcome(String expectedState) {
         awaitCondition(() -> !latestTask().path("state").asText().equals("RUNNING"));
         var task = latestTask();
-        assertThat(task.path("state").asText()).as("%s", task).isEqualTo(state);
+        assertThat(task.path("state").asText()).as("%s", task).isEqualTo(expectedState);
         return task;
     }
 

@@ -25,7 +25,7 @@ class PackageTest {
     static void buildPackageAndRootFileSystem() throws IOException {
         Script.assumeRelocatableJdk();
         removeWorkDirectory(); // A killed run may have left files.
-        var packages = WORK_DIRECTORY.resolve("packages");
+        var packageDirectory = WORK_DIRECTORY.resolve("packages");
         // A low compression level makes packaging faster.
         Script.run(
                 "env",
@@ -35,14 +35,14 @@ class PackageTest {
                 "--only",
                 "deb",
                 "--out",
-                packages.toString());
+                packageDirectory.toString());
         Script.run(CLEAN_ROOT_SCRIPT, "make", CLEAN_ROOT.toString());
         Script.run(
                 "sh",
                 "-c",
                 "cp \"$(../../deployment/setup/release.sh --packaged)\"/packages/*.deb \"$0\"",
                 CLEAN_ROOT.resolve("root/released.deb").toString());
-        try (var debFiles = Files.newDirectoryStream(packages, "*.deb")) {
+        try (var debFiles = Files.newDirectoryStream(packageDirectory, "*.deb")) {
             for (var file : debFiles) {
                 Files.move(file, CLEAN_ROOT.resolve("root").resolve(file.getFileName()));
             }
@@ -57,7 +57,7 @@ class PackageTest {
     /** The README recommends the demo as a new user's first step. */
     @Test
     void demoRunsWithOnlyPackageInstalled() throws IOException {
-        var output = runInCleanRoot("belay demo");
+        var output = installAndRunInCleanRoot("belay demo");
 
         assertThat(output)
                 .contains("failover: 20 of 20.")
@@ -71,7 +71,7 @@ class PackageTest {
     @Test
     void packagedJvmUsesAotCaches() throws IOException {
         var output =
-                runInCleanRoot(
+                installAndRunInCleanRoot(
                         """
                         export BELAY_JAVA_OPTS=-Xlog:aot
                         belay --version
@@ -89,7 +89,7 @@ class PackageTest {
      */
     @Test
     void quickStartWorksAndUninstallIsRefusedWhileVmRuns() throws IOException {
-        runInCleanRoot(
+        installAndRunInCleanRoot(
                 """
                 grep -q '^License: Apache-2.0$' /usr/share/doc/belay/copyright
                 unit=/usr/lib/systemd/system/belay-node.service
@@ -182,7 +182,7 @@ class PackageTest {
 
     @Test
     void sbomListsBundledComponents() throws IOException {
-        runInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
+        installAndRunInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
 
         var sbom =
                 new ObjectMapper()
@@ -201,13 +201,13 @@ class PackageTest {
     /** Error messages refer users to the installed manual, so its links must work. */
     @Test
     void installedManualIncludesAllLinkTargets() throws IOException {
-        runInCleanRoot("test -r /usr/share/doc/belay/belay-defaults.conf");
+        installAndRunInCleanRoot("test -r /usr/share/doc/belay/belay-defaults.conf");
 
         LinkChecker.checkAllPages(CLEAN_ROOT.resolve("usr/lib/belay/docs"));
     }
 
     /** Installs the package in the clean root file system, and runs the script there. */
-    private static String runInCleanRoot(String script) throws IOException {
+    private static String installAndRunInCleanRoot(String script) throws IOException {
         return Script.run(
                 CLEAN_ROOT_SCRIPT,
                 "run",
@@ -218,7 +218,7 @@ class PackageTest {
     @Test
     void installsOfflineAndExemptsNodeFromNeedrestart() throws IOException {
         var output =
-                runInCleanRoot(
+                installAndRunInCleanRoot(
                         """
                         dpkg --purge belay
                         apt-cache show wireguard-tools >/dev/null    # apt lists the package, but cannot download it

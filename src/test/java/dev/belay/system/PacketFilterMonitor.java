@@ -39,7 +39,7 @@ final class PacketFilterMonitor implements AutoCloseable {
     }
 
     private void poll() {
-        var serversRunningVm = lab.unpausedQemus(vm).stream().map(Lab.Qemu::node).toList();
+        var serversRunningVm = lab.unpausedQemuProcesses(vm).stream().map(Lab.Qemu::node).toList();
         if (serversRunningVm.size() < 2) {
             return;
         }

@@ -36,9 +36,9 @@ class ProcessLossTest {
     void restartedNodeReattachesToRunningVm() throws IOException {
         var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
         var server = cluster.serverOf("web");
-        var epoch = cluster.epoch("web");
+        var initialEpoch = cluster.epoch("web");
         var bootId = guest.bootId();
-        var initialQemus = cluster.lab().qemus("web");
+        var initialQemus = cluster.lab().qemuProcesses("web");
 
         cluster.lab().crashNodeProcess(server);
         await().atMost(ClusterDriver.TIMEOUT)
@@ -46,7 +46,7 @@ class ProcessLossTest {
                 .until(() ->
                         cluster.lab().lastLogLines(server, 400).stream()
                                 .anyMatch(line ->
-                                        line.contains("found web e" + epoch)
+                                        line.contains("found web e" + initialEpoch)
                                                 && line.contains("running")));
         cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
@@ -55,11 +55,11 @@ class ProcessLossTest {
         assertThat(autogroupNice(cluster.nodePid(server))).isEqualTo(-15);
         assertThat(autogroupNice(initialQemus.getFirst().pid())).isZero();
         assertThat(guest.bootId()).as("boot ID of the guest").isEqualTo(bootId);
-        assertThat(cluster.lab().qemus("web")).isEqualTo(initialQemus);
-        assertThat(cluster.epoch("web")).isEqualTo(epoch);
+        assertThat(cluster.lab().qemuProcesses("web")).isEqualTo(initialQemus);
+        assertThat(cluster.epoch("web")).isEqualTo(initialEpoch);
         // The node monitors the reattached QEMU, and detects its exit.
         ProcessHandle.of(initialQemus.getFirst().pid()).orElseThrow().destroyForcibly();
-        cluster.awaitNewerEpoch("web", epoch, guest);
+        cluster.awaitNewerEpoch("web", initialEpoch, guest);
         cluster.deleteVm("web");
     }
 
@@ -88,8 +88,8 @@ class ProcessLossTest {
     void vmSurvivesThreeConsecutiveNodeCrashes() {
         var guest = cluster.createVm("sturdy", TestVm.Disk.SHARED);
         var server = cluster.serverOf("sturdy");
-        var epoch = cluster.epoch("sturdy");
-        var initialQemus = cluster.lab().qemus("sturdy");
+        var initialEpoch = cluster.epoch("sturdy");
+        var initialQemus = cluster.lab().qemuProcesses("sturdy");
         try (var historyChecker =
                 VmHistoryChecker.start(cluster.lab(), "sturdy", guest, TestVm.Disk.SHARED)) {
             for (int crash = 1; crash <= 3; crash++) {
@@ -98,8 +98,8 @@ class ProcessLossTest {
             }
 
             cluster.awaitReachable(guest);
-            assertThat(cluster.lab().qemus("sturdy")).isEqualTo(initialQemus);
-            assertThat(cluster.epoch("sturdy")).isEqualTo(epoch);
+            assertThat(cluster.lab().qemuProcesses("sturdy")).isEqualTo(initialQemus);
+            assertThat(cluster.epoch("sturdy")).isEqualTo(initialEpoch);
             assertThat(historyChecker.bootCount()).isEqualTo(1);
             historyChecker.check();
         }
@@ -111,7 +111,7 @@ class ProcessLossTest {
      * be blocked at once, or its guest would keep answering ARP requests until the lease expires.
      */
     @Test
-    void blocksPrimaryOutputWhenNodeProcessExits() {
+    void blocksPrimaryNetworkOutputWhenNodeProcessExits() {
         try (var lockstepVm = LockstepVmDriver.create(cluster.lab())) {
             var primary = lockstepVm.primary();
             assertThat(cluster.lab().unblockedTaps(primary)).isNotEmpty();
@@ -130,12 +130,12 @@ class ProcessLossTest {
     void vmFailsOverWhenNodeProcessStaysDown() {
         var guest = cluster.createVmWithDiskData("orphan");
         var server = cluster.serverOf("orphan");
-        var epoch = cluster.epoch("orphan");
+        var initialEpoch = cluster.epoch("orphan");
 
         cluster.lab().crashWithoutRestart(server);
-        cluster.awaitNewerEpoch("orphan", epoch, guest);
+        cluster.awaitNewerEpoch("orphan", initialEpoch, guest);
 
-        cluster.assertFailedOverAfterRefusedConnections("orphan", guest, server);
+        cluster.assertFailedOverAfterNodeCrash("orphan", guest, server);
         // The report's wording depends on a race: QEMU's watchdog process may exit before or after
         // the cluster stops waiting for the node.
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("orphan")))
@@ -151,12 +151,12 @@ class ProcessLossTest {
     void vmRestartsOnSameServerWhenQemuCrashes() {
         var guest = cluster.createVmWithDiskData("killed");
         var server = cluster.serverOf("killed");
-        var epoch = cluster.epoch("killed");
+        var initialEpoch = cluster.epoch("killed");
 
-        ProcessHandle.of(cluster.lab().qemus("killed").getFirst().pid())
+        ProcessHandle.of(cluster.lab().qemuProcesses("killed").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
-        cluster.awaitNewerEpoch("killed", epoch, guest);
+        cluster.awaitNewerEpoch("killed", initialEpoch, guest);
 
         assertThat(cluster.serverOf("killed")).isEqualTo(server);
         assertThat(guest.diskLineCount()).isEqualTo(1);
@@ -169,11 +169,11 @@ class ProcessLossTest {
     @Test
     void vmRestartsAfterGuestKernelPanic() {
         var guest = cluster.createVm("panics", TestVm.Disk.EPHEMERAL);
-        var epoch = cluster.epoch("panics");
+        var initialEpoch = cluster.epoch("panics");
         var bootId = guest.bootId();
 
         guest.panic();
-        cluster.awaitNewerEpoch("panics", epoch, guest);
+        cluster.awaitNewerEpoch("panics", initialEpoch, guest);
 
         assertThat(guest.bootId()).isNotEqualTo(bootId);
         assertThat(cluster.lastFailoverReport("panics").path("cause").asText())

@@ -95,7 +95,7 @@ class QueuedStartsTest {
     }
 
     private long qemuStartTicks(String vm, String server) {
-        List<Lab.Qemu> qemus = cluster.lab().unpausedQemus(vm);
+        List<Lab.Qemu> qemus = cluster.lab().unpausedQemuProcesses(vm);
         return qemus.stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()

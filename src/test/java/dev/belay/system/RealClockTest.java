@@ -49,7 +49,7 @@ class RealClockTest {
                 .until(() -> {
                     CommandClient.forRootCommand(guest, "date --set='1 minute ago'")
                             .sendAndCheckReply(1);
-                    return clockError(guest).compareTo(TOLERANCE) > 0;
+                    return absoluteClockOffset(guest).compareTo(TOLERANCE) > 0;
                 });
         LAB.lab().post(VM_PATH + "/move?to=" + target);
         await().atMost(COPY_TIMEOUT)
@@ -70,8 +70,8 @@ class RealClockTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    assertThat(explanation(cluster)).contains(DRIFT_WARNING);
-                    assertThat(clockError(guest)).isGreaterThan(TOLERANCE);
+                    assertThat(vmExplanation(cluster)).contains(DRIFT_WARNING);
+                    assertThat(absoluteClockOffset(guest)).isGreaterThan(TOLERANCE);
                 });
 
         CommandClient.forRootCommand(guest, "systemctl start qemu-guest-agent")
@@ -80,23 +80,23 @@ class RealClockTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(explanation(cluster))
+                        assertThat(vmExplanation(cluster))
                                 .contains("lockstep")
                                 .doesNotContain(DRIFT_WARNING));
     }
 
-    private static String explanation(ClusterDriver cluster) {
+    private static String vmExplanation(ClusterDriver cluster) {
         return cluster.vm(VM).path("explanation").asText();
     }
 
     private static void awaitAccurateClock(DebianGuest guest) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(clockError(guest)).isLessThan(TOLERANCE));
+                .untilAsserted(() -> assertThat(absoluteClockOffset(guest)).isLessThan(TOLERANCE));
     }
 
     /** Returns how far the guest's clock is off. The guest's time is read from its database. */
-    private static Duration clockError(DebianGuest guest) throws IOException {
+    private static Duration absoluteClockOffset(DebianGuest guest) throws IOException {
         try (var database = new DatabaseReader(guest)) {
             return database.clockLag().abs();
         }

@@ -40,11 +40,11 @@ class RealProgramsTest {
 
         try (var clients = new PersistentClients(guest, CLIENTS_PER_SERVICE)) {
             var originalServer = cluster.serverOf(VM);
-            cutPowerAndVerify(originalServer, cluster, clients);
+            assertClientsSurvivePowerCut(originalServer, cluster, clients);
             LAB.lab().start(originalServer);
             LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
             LAB.lab().awaitLockstep(VM, SYNC_TIMEOUT);
-            cutPowerAndVerify(cluster.otherServer(originalServer), cluster, clients);
+            assertClientsSurvivePowerCut(cluster.otherServer(originalServer), cluster, clients);
 
             var audit = clients.stopAndAudit();
             assertThat(audit.acknowledged()).isPositive();
@@ -66,7 +66,7 @@ class RealProgramsTest {
      * Asserts that the other server takes over, and that every client receives replies on its
      * existing connection.
      */
-    private static void cutPowerAndVerify(
+    private static void assertClientsSurvivePowerCut(
             String server, ClusterDriver cluster, PersistentClients clients) {
         clients.awaitMoreReplies();
         LAB.lab().cutPower(server);

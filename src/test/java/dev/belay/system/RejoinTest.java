@@ -54,7 +54,7 @@ class RejoinTest {
     void nodeDoesNotRestartAfterTwoSecondOutage() {
         long pid = cluster.nodePid("bravo");
 
-        lab.flap("bravo", Duration.ofSeconds(2), Duration.ofSeconds(2));
+        lab.flapNetwork("bravo", Duration.ofSeconds(2), Duration.ofSeconds(2));
 
         for (var node : List.of("alpha", "witness")) {
             awaitLogged(node, "Marking node as REACHABLE", lab.clusterAddress("bravo"));

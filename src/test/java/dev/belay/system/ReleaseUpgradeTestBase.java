@@ -119,9 +119,9 @@ abstract class ReleaseUpgradeTestBase {
          * Creates a symbolic link at the recorded path of a kernel or initrd, so that the VM can
          * boot.
          */
-        private void linkBootFile(JsonNode pathField, String targetEnvVar) {
-            var path = Path.of(pathField.asText());
-            if (pathField.isNull() || Files.exists(path)) {
+        private void linkBootFile(JsonNode recordedPath, String targetEnvVar) {
+            var path = Path.of(recordedPath.asText());
+            if (recordedPath.isNull() || Files.exists(path)) {
                 return;
             }
             try {
@@ -271,7 +271,7 @@ abstract class ReleaseUpgradeTestBase {
     /** The cluster may be several versions behind, and reaches the newest version in one step. */
     @Test
     @Order(Order.DEFAULT + 2)
-    void updateCanBeFinished() {
+    void finishingUpdateReachesNewestClusterVersion() {
         assertEventually(cluster::finishUpdate);
 
         assertThat(get("/api/v1/cluster/version").path("version").asInt())

@@ -23,7 +23,7 @@ class ResizeAndDiskReuseTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    private JsonNode call(String method, String path, String body) {
+    private JsonNode callApi(String method, String path, String body) {
         var response = RawApi.call(cluster.lab(), method, path, body);
         assertThat(response.status())
                 .as("%s %s: %s", method, path, response.body())
@@ -32,15 +32,15 @@ class ResizeAndDiskReuseTest {
     }
 
     private void stopVm() {
-        call("POST", VM_PATH + "/stop?kill=true", "");
+        callApi("POST", VM_PATH + "/stop?kill=true", "");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
     }
 
     /** Returns the size in MiB of each copy of this VM's disk. */
-    private List<String> diskSizes() {
-        return call("GET", "/api/v1/disks", "")
+    private List<String> diskCopySizesMiB() {
+        return callApi("GET", "/api/v1/disks", "")
                 .path("disks")
                 .valueStream()
                 .filter(file -> file.path("vm").asText().equals(VM))
@@ -68,14 +68,14 @@ class ResizeAndDiskReuseTest {
         assertThat(guest.appendLineToDisk("first")).contains(1L);
 
         stopVm();
-        call(
+        callApi(
                 "PATCH",
                 VM_PATH,
                 "{\"memoryMiB\": 160, \"disks\": [{\"name\": \"data\", \"sizeMiB\": 96}]}");
-        call("POST", VM_PATH + "/start", "");
+        callApi("POST", VM_PATH + "/start", "");
         mirroredVm.awaitMirrored();
         assertThat(guest.diskLineCount()).isEqualTo(1);
-        assertThat(diskSizes()).containsExactly("96", "96");
+        assertThat(diskCopySizesMiB()).containsExactly("96", "96");
         var failedServer = cluster.serverOf(VM);
         mirroredVm.assertFailsOver(() -> cluster.lab().cutPower(failedServer));
         cluster.lab().start(failedServer);
@@ -109,6 +109,6 @@ class ResizeAndDiskReuseTest {
      * that VM's last epoch (run number), such as "e7".
      */
     private JsonNode createVm(String query, ObjectNode spec) {
-        return call("POST", "/api/v1/vms" + query, spec.toString());
+        return callApi("POST", "/api/v1/vms" + query, spec.toString());
     }
 }

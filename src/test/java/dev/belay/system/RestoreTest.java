@@ -33,10 +33,10 @@ class RestoreTest {
                 "../../belay vm %s --lab %s".formatted(args, LAB.lab().name()).split(" "));
     }
 
-    private static Path backUp(Path target, String options) throws IOException {
+    private static Path backUp(Path backupDir, String options) throws IOException {
         return Path.of(
-                Pattern.compile(target + "/web-[-\\d]+")
-                        .matcher(runVmCommand("backup web --to " + target + options))
+                Pattern.compile(backupDir + "/web-[-\\d]+")
+                        .matcher(runVmCommand("backup web --to " + backupDir + options))
                         .results()
                         .findFirst()
                         .orElseThrow()
@@ -51,14 +51,14 @@ class RestoreTest {
     }
 
     @Test
-    void restoredVmKeepsWorkingAfterBackupStorageIsUnmounted(@TempDir Path target)
+    void restoredVmKeepsWorkingAfterBackupStorageIsUnmounted(@TempDir Path backupDir)
             throws IOException {
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
         assertThat(guest.appendLineToDisk("kept")).contains(1L);
-        runOnServers("mount --bind %1$s %1$s".formatted(target));
+        runOnServers("mount --bind %1$s %1$s".formatted(backupDir));
         try {
             runVmCommand("stop web --wait");
-            var backup = backUp(target, "");
+            var backup = backUp(backupDir, "");
             runVmCommand("start web --wait");
             cluster.awaitReachable(guest);
             assertThat(guest.appendLineToDisk("undone")).contains(2L);
@@ -67,18 +67,18 @@ class RestoreTest {
             assertUnreadableLegacyBackupIsRejected(backup);
             runVmCommand("restore --replace --wait " + backup);
             awaitProtected();
-            var nextBackup = backUp(target, " --keep 1");
+            var nextBackup = backUp(backupDir, " --keep 1");
             assertThat(backup).doesNotExist();
             assertServersRejectDamagedBackup(nextBackup);
             Script.run("rm", "-r", nextBackup.toString());
         } finally {
-            runOnServers("umount --lazy " + target);
+            runOnServers("umount --lazy " + backupDir);
         }
         assertThat(
-                        RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "")
+                        RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + backupDir, "")
                                 .errorText())
                 .contains("Mount the backup storage", "--accept-mount");
-        assertThat(target).isEmptyDirectory();
+        assertThat(backupDir).isEmptyDirectory();
 
         var originalServer = cluster.serverOf("web");
         long epoch = cluster.epoch("web");
@@ -90,7 +90,7 @@ class RestoreTest {
         runVmCommand("move web --wait " + originalServer);
         runVmCommand("stop web --wait");
         runVmCommand("change web --memory 160M");
-        assertThat(backUp(target, " --accept-mount")).isDirectory();
+        assertThat(backUp(backupDir, " --accept-mount")).isDirectory();
     }
 
     /**

@@ -74,7 +74,7 @@ class RollingUpdateTest {
         assertThat(releasesByNode())
                 .containsEntry(secondServer, "0.3.0-SNAPSHOT [2,3]")
                 .containsEntry(WITNESS, witnessRelease());
-        var refusal = call(firstServer, "POST", "/api/v1/cluster/version/finish");
+        var refusal = callApi(firstServer, "POST", "/api/v1/cluster/version/finish");
         assertThat(refusal.status()).isEqualTo(409);
         assertThat(refusal.errorText()).contains("requires Belay", secondServer + " has");
 
@@ -98,7 +98,7 @@ class RollingUpdateTest {
         failOver("web", guest);
 
         updateNode(secondServer);
-        assertThat(call(secondServer, "POST", "/api/v1/cluster/version/finish").status())
+        assertThat(callApi(secondServer, "POST", "/api/v1/cluster/version/finish").status())
                 .isEqualTo(200);
         for (var node : LAB.lab().nodes()) {
             await().atMost(ClusterDriver.TIMEOUT)
@@ -111,7 +111,7 @@ class RollingUpdateTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var response =
-                            call(
+                            callApi(
                                     firstServer,
                                     "POST",
                                     "/api/v1/vms/web/move?to=" + cluster.otherServer(sourceServer));
@@ -189,12 +189,12 @@ class RollingUpdateTest {
         LAB.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 
-    private static RawApi.Response call(String node, String method, String path) {
+    private static RawApi.Response callApi(String node, String method, String path) {
         return RawApi.call(LAB.lab().apiUri(node), method, path, "");
     }
 
     private static JsonNode versions(String node) {
-        return call(node, "GET", "/api/v1/cluster/version").body();
+        return callApi(node, "GET", "/api/v1/cluster/version").body();
     }
 
     private static String witnessRelease() {
@@ -223,7 +223,7 @@ class RollingUpdateTest {
     }
 
     private static Map<String, String> vmStates(String node) {
-        return call(node, "GET", "/api/v1/vms")
+        return callApi(node, "GET", "/api/v1/vms")
                 .body()
                 .valueStream()
                 .collect(

@@ -38,8 +38,8 @@ final class Script {
                                 directory.resolve(program).toString())
                         .redirectErrorStream(true)
                         .start();
-        try (var input = writer.outputWriter()) {
-            input.write(script);
+        try (var stdin = writer.outputWriter()) {
+            stdin.write(script);
         }
         assertThat(writer.onExit().join().exitValue()).isZero();
     }

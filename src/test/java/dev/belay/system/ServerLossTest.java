@@ -23,7 +23,7 @@ class ServerLossTest {
     void failsOverAfterPowerCutWithoutLosingWrites() {
         var guest = cluster.createVm("web", TestVm.Disk.SHARED);
         var originalServer = cluster.serverOf("web");
-        var epoch = cluster.epoch("web");
+        var initialEpoch = cluster.epoch("web");
         for (int line = 1; line <= 20; line++) {
             assertThat(guest.appendLineToDisk("line " + line)).contains((long) line);
         }
@@ -31,7 +31,7 @@ class ServerLossTest {
         var forecast = cluster.awaitFailoverForecast(originalServer, "web", "BOOTS");
 
         cluster.lab().cutPower(originalServer);
-        cluster.awaitNewerEpoch("web", epoch, guest);
+        cluster.awaitNewerEpoch("web", initialEpoch, guest);
 
         assertThat(cluster.serverOf("web"))
                 .isEqualTo(cluster.otherServer(originalServer))
@@ -78,12 +78,12 @@ class ServerLossTest {
     void fencesServerThatRefusesConnectionsAfterAllProcessesExit() {
         var guest = cluster.createVmWithDiskData("db");
         var originalServer = cluster.serverOf("db");
-        var epoch = cluster.epoch("db");
+        var initialEpoch = cluster.epoch("db");
 
         cluster.lab().killProcesses(originalServer);
-        cluster.awaitNewerEpoch("db", epoch, guest);
+        cluster.awaitNewerEpoch("db", initialEpoch, guest);
 
-        cluster.assertFailedOverAfterRefusedConnections("db", guest, originalServer);
+        cluster.assertFailedOverAfterNodeCrash("db", guest, originalServer);
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("db")))
                 .anyMatch(step -> step.contains("no Belay processes"))
                 .anyMatch(step -> step.startsWith("fencing " + originalServer))
@@ -105,11 +105,11 @@ class ServerLossTest {
     void pausedServerSendsNothingAfterLeaseExpires() {
         var guest = cluster.createVm("pausable", TestVm.Disk.EPHEMERAL);
         var originalServer = cluster.serverOf("pausable");
-        var epoch = cluster.epoch("pausable");
+        var initialEpoch = cluster.epoch("pausable");
         try (var historyChecker =
                 VmHistoryChecker.start(cluster.lab(), "pausable", guest, TestVm.Disk.EPHEMERAL)) {
             cluster.lab().pause(originalServer);
-            cluster.awaitNewerEpoch("pausable", epoch, guest);
+            cluster.awaitNewerEpoch("pausable", initialEpoch, guest);
             var bootId = guest.bootId();
             new StaleQemu(cluster.lab(), "pausable", originalServer).resumeAndAwaitTraffic();
             cluster.lab().resume(originalServer);

@@ -196,7 +196,7 @@ class SnapshotTest {
     }
 
     @Test
-    void undoesRevertWhileServerWithSnapshotIsDown() throws IOException {
+    void undoesRevertWhileSnapshotIsUnavailable() throws IOException {
         var guest = cluster.createVm("undo", TestVm.Disk.MIRRORED);
         awaitProtected("undo");
         guest.appendLineToDisk("saved");
@@ -298,8 +298,8 @@ class SnapshotTest {
         return lab.disksDirectory(server).resolve("legs/%s/data.raw".formatted(vm));
     }
 
-    private void awaitProtected(String name) {
-        new DebianTestVm(lab, name, "").awaitProtected();
+    private void awaitProtected(String vm) {
+        new DebianTestVm(lab, vm, "").awaitProtected();
     }
 
     private String runBelay(String argsFormat, Object... values) {

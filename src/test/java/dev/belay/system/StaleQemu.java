@@ -33,7 +33,7 @@ record StaleQemu(Lab lab, String vm, String server) {
     }
 
     private long pid() {
-        return lab.qemus(vm).stream()
+        return lab.qemuProcesses(vm).stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()
                 .orElseThrow()

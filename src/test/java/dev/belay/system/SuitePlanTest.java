@@ -32,7 +32,7 @@ class SuitePlanTest {
                     "(?ms)^ *(@(?:Tag|Test|ParameterizedTest)\\b.*?)^(?:class| +void) (\\w+)");
 
     private static final Pattern TAG = Pattern.compile("@Tag\\(\"(\\w+)\"\\)");
-    private static final Pattern TEST = Pattern.compile("@(Parameterized|Repeated)?Test\\b");
+    private static final Pattern TEST_ANNOTATION = Pattern.compile("@(Parameterized|Repeated)?Test\\b");
     private static final Pattern SUPERCLASS =
             Pattern.compile("(?m)^(?:abstract )?class \\w+ extends (\\w+)");
 
@@ -124,9 +124,9 @@ class SuitePlanTest {
 
     private static long countTests(Path file) throws IOException {
         var source = Files.readString(file);
-        var parent = SUPERCLASS.matcher(source);
-        return TEST.matcher(source).results().count()
-                + (parent.find() ? countTests(file.resolveSibling(parent.group(1) + ".java")) : 0);
+        var superclass = SUPERCLASS.matcher(source);
+        return TEST_ANNOTATION.matcher(source).results().count()
+                + (superclass.find() ? countTests(file.resolveSibling(superclass.group(1) + ".java")) : 0);
     }
 
     @Test

@@ -22,7 +22,7 @@ class SystemdUnitsTest {
 
     /** At run time, systemd would simply ignore a mistyped line. */
     @Test
-    void unitsPassSystemdAnalyzeVerify(@TempDir Path directory) throws IOException {
+    void systemdAnalyzeReportsNoProblems(@TempDir Path directory) throws IOException {
         var analyze = Path.of("/usr/bin/systemd-analyze");
         assumeThat(analyze).exists();
         List<String> command = new ArrayList<>(List.of(analyze.toString(), "verify"));

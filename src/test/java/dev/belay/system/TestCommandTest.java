@@ -238,7 +238,7 @@ class TestCommandTest {
     }
 
     @Test
-    void deepRunRepeatsTopicThatHasSinceFailedInNormalRun() throws IOException {
+    void deepRunRepeatsTopicAfterFailureInNormalRun() throws IOException {
         runExpectingExitCode(0, "--deep");
         runExpectingExitCode(0, "lockstep");
         var failureMarker = injectFailure("backup");

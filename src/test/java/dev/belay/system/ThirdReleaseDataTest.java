@@ -22,9 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("update")
 class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.2.0");
-    private static final Instant RESTART_TIME = Instant.parse("2026-12-26T16:40:00Z");
+    private static final Instant SIMULATED_RESTART_TIME = Instant.parse("2026-12-26T16:40:00Z");
 
-    @TempDir static Path directory;
+    @TempDir static Path tempDir;
 
     @RegisterExtension
     static final LabExtension LAB =
@@ -36,8 +36,8 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
 
     private static LabOptions withRecordedData(LabOptions options) {
         return RECORDING
-                .unpack(options, directory)
-                .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
+                .unpack(options, tempDir)
+                .withEnvironment(RecordedTime.environment(SIMULATED_RESTART_TIME, tempDir));
     }
 
     @Test
@@ -64,8 +64,8 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     @Test
     @Order(Order.DEFAULT + 3)
     void restoresRecordedBackupWithAllData() throws IOException {
-        var backups = Files.createDirectory(directory.resolve("backups"));
-        Script.run("tar", "xJf", "releases/0.2.0/backup.tar.xz", "-C", backups.toString());
+        var backupDirectory = Files.createDirectory(tempDir.resolve("backups"));
+        Script.run("tar", "xJf", "releases/0.2.0/backup.tar.xz", "-C", backupDirectory.toString());
         var lab = LAB.lab();
         // Delete the VM "web" first, because the restored guest has the same IP address.
         new ClusterDriver(lab).deleteVm("web");
@@ -74,7 +74,7 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
                 "../../belay",
                 "vm",
                 "restore",
-                backups.resolve("web-20261226-162921").toString(),
+                backupDirectory.resolve("web-20261226-162921").toString(),
                 "--as",
                 "restored",
                 "--lab",

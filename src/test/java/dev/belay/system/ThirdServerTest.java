@@ -69,7 +69,7 @@ class ThirdServerTest {
         var hungServer = lockstepVm.primary();
         var survivor = lockstepVm.secondary();
         var spareServer = spareServer();
-        var replacedQemu = lockstepVm.qemu(hungServer);
+        var replacedQemu = lockstepVm.qemuProcessOn(hungServer);
         try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), LockstepVmDriver.VM)) {
             lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().pause(hungServer), survivor);
             awaitLockstepOn(survivor, spareServer);
@@ -94,7 +94,7 @@ class ThirdServerTest {
         var survivor = lockstepVm.primary();
         var partitionedServer = lockstepVm.secondary();
         var spareServer = spareServer();
-        var replacedQemu = lockstepVm.qemu(partitionedServer);
+        var replacedQemu = lockstepVm.qemuProcessOn(partitionedServer);
         lockstepVm.assertUninterruptedWithWrites(
                 () -> LAB.lab().cutNetwork(partitionedServer, Lab.Direction.BOTH), survivor);
         awaitLockstepOn(survivor, spareServer);

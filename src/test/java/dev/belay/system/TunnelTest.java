@@ -50,10 +50,10 @@ class TunnelTest {
         cluster.awaitNewerEpoch("web", epoch, guest);
 
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(originalServer));
-        assertThat(eavesdropper.encryptedPackets())
+        assertThat(eavesdropper.encryptedPacketCount())
                 .as("packets that WireGuard encrypted")
                 .isPositive();
-        assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
+        assertThat(eavesdropper.plaintextPacketCount()).as("plaintext packets").isZero();
 
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
@@ -61,7 +61,7 @@ class TunnelTest {
                 .untilAsserted(() ->
                         assertThat(cluster.vm("web").path("protection").asText())
                                 .isEqualTo("PROTECTED"));
-        assertThat(eavesdropper.plaintextPackets())
+        assertThat(eavesdropper.plaintextPacketCount())
                 .as("plaintext packets after a node has rebooted")
                 .isZero();
         cluster.deleteVm("web");
@@ -92,7 +92,7 @@ class TunnelTest {
                 .as("epoch of the VM (a failover would increase it)")
                 .isEqualTo(epoch);
         assertThat(guest.appendLineToDisk("line")).isPresent();
-        assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
+        assertThat(eavesdropper.plaintextPacketCount()).as("plaintext packets").isZero();
         cluster.deleteVm("mail");
     }
 
@@ -152,12 +152,12 @@ class TunnelTest {
     void restoresDeletedRoutingRule() throws IOException {
         var node = cluster.lab().servers().getFirst();
 
-        assertThat(ipRule(node, "del", "pref", "7354")).isEmpty();
+        assertThat(runIpRule(node, "del", "pref", "7354")).isEmpty();
 
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> ipRule(node, "show").contains("7354:"));
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> runIpRule(node, "show").contains("7354:"));
     }
 
-    private static String ipRule(String node, String... args) throws IOException {
+    private static String runIpRule(String node, String... args) throws IOException {
         var command = new ArrayList<>(List.of("ip", "-n", LAB.lab().namespace(node), "-4", "rule"));
         command.addAll(List.of(args));
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -35,7 +35,7 @@ class UefiTest {
     @Test
     void shellReadsEachIsoAndKeepsRunningAfterFailover(@TempDir Path directory) throws Exception {
         var createResponse =
-                call(
+                callApi(
                         "POST",
                         "/api/v1/vms",
                         """
@@ -49,14 +49,14 @@ class UefiTest {
         awaitIsoContent(FIRST_CONTENT);
 
         var secondIsoJson = "{\"image\": \"%s\"}".formatted(writeIso(directory, SECOND_CONTENT));
-        var insertResponse = call("PUT", DRIVE_PATH, secondIsoJson);
+        var insertResponse = callApi("PUT", DRIVE_PATH, secondIsoJson);
         assertThat(insertResponse.status()).as(insertResponse.errorText()).isEqualTo(202);
         awaitIsoContent(SECOND_CONTENT);
 
-        assertThat(call("POST", VM_PATH + "/protect?level=system", "").status()).isEqualTo(202);
+        assertThat(callApi("POST", VM_PATH + "/protect?level=system", "").status()).isEqualTo(202);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm("modern").path("state").asText().equals("Lockstep"));
-        assertThat(call("DELETE", DRIVE_PATH, "").errorText()).contains("in lockstep");
+        assertThat(callApi("DELETE", DRIVE_PATH, "").errorText()).contains("in lockstep");
 
         // The secondary's console log begins when lockstep starts, so it lacks the earlier ISO
         // dumps. A dump in that log must come from a read after the failover.
@@ -67,7 +67,7 @@ class UefiTest {
         awaitIsoContent(SECOND_CONTENT);
     }
 
-    private static RawApi.Response call(String method, String path, String json) {
+    private static RawApi.Response callApi(String method, String path, String json) {
         return RawApi.call(LAB.lab(), method, path, json);
     }
 

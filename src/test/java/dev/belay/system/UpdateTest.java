@@ -74,7 +74,7 @@ class UpdateTest {
             for (var node : LAB.lab().nodes()) {
                 steadyClients.values().forEach(SteadyClient::resetLongestWait);
                 outputs.add(updateNode(node, args));
-                printLongestWaitsAndAssertReady(node, args, steadyClients);
+                printWaitsAndAssertClusterReady(node, args, steadyClients);
             }
         }
 
@@ -116,7 +116,7 @@ class UpdateTest {
         return Script.run(command.toArray(String[]::new));
     }
 
-    private void printLongestWaitsAndAssertReady(
+    private void printWaitsAndAssertClusterReady(
             String node, List<String> args, Map<String, SteadyClient> steadyClients) {
         steadyClients.forEach((level, client) ->
                 System.out.printf(

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("network")
 class UplinkLossTest {
-    private static final String VM = "cabled";
+    private static final String VM_NAME = "cabled";
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** Allows for delays on a busy machine. */
@@ -45,10 +45,10 @@ class UplinkLossTest {
 
     @Test
     void connectionSurvivesUplinkLossAndRecovery() {
-        var guest = cluster.createVm(VM, TestVm.Disk.SHARED);
+        var guest = cluster.createVm(VM_NAME, TestVm.Disk.SHARED);
         cluster.awaitReachable(guest);
         var bootId = guest.bootId();
-        var server = cluster.serverOf(VM);
+        var server = cluster.serverOf(VM_NAME);
         try (var client = new SteadyClient(guest.address())) {
             awaitMoreReplies(client);
             client.resetLongestWait();
@@ -68,13 +68,13 @@ class UplinkLossTest {
             assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
         }
         assertThat(guest.bootId()).isEqualTo(bootId);
-        cluster.deleteVm(VM);
+        cluster.deleteVm(VM_NAME);
     }
 
     @Test
     void bypassesUplinkThatSilentlyDropsPackets() {
-        var guest = cluster.createVm(VM, TestVm.Disk.SHARED);
-        var server = cluster.serverOf(VM);
+        var guest = cluster.createVm(VM_NAME, TestVm.Disk.SHARED);
+        var server = cluster.serverOf(VM_NAME);
         try (var client = new ContinuousClient(guest.address(), 7)) {
             client.awaitMoreReplies(10);
             cluster.lab().injectFault(server, ComponentFault.UPLINK_SILENT);
@@ -82,7 +82,7 @@ class UplinkLossTest {
         } finally {
             cluster.repair(server);
         }
-        cluster.deleteVm(VM);
+        cluster.deleteVm(VM_NAME);
     }
 
     @Test

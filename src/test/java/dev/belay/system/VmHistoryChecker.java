@@ -174,17 +174,17 @@ final class VmHistoryChecker implements AutoCloseable {
      * had replied, yet the older boot answered it.
      */
     private List<String> findOverlappingBoots() {
-        Map<String, List<ProbeReply>> byBoot = new LinkedHashMap<>();
+        Map<String, List<ProbeReply>> repliesByBoot = new LinkedHashMap<>();
         replies.stream()
                 .sorted(Comparator.comparingLong(ProbeReply::receivedNanos))
                 .forEach(reply ->
-                        byBoot.computeIfAbsent(reply.bootId, _ -> new ArrayList<>()).add(reply));
+                        repliesByBoot.computeIfAbsent(reply.bootId, _ -> new ArrayList<>()).add(reply));
         var violations = new ArrayList<String>();
-        var boots = new ArrayList<>(byBoot.values());
+        var boots = new ArrayList<>(repliesByBoot.values());
         for (int i = 1; i < boots.size(); i++) {
             var firstReply = boots.get(i).getFirst();
-            for (var earlierBoot : boots.subList(0, i)) {
-                earlierBoot.stream()
+            for (var earlierBootReplies : boots.subList(0, i)) {
+                earlierBootReplies.stream()
                         .filter(reply -> reply.sentNanos > firstReply.receivedNanos)
                         .map(reply ->
                                 "%s answered %d ms after %s had"

@@ -190,7 +190,7 @@ class WindowsHardwareTest {
     }
 
     private String generationIdInQemu() throws IOException {
-        var qemu = LAB.lab().unpausedQemus(VM).getFirst();
+        var qemu = LAB.lab().unpausedQemuProcesses(VM).getFirst();
         var commandLine =
                 Files.readString(
                         Path.of("/proc/" + qemu.pid() + "/cmdline"), StandardCharsets.ISO_8859_1);

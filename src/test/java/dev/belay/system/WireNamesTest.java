@@ -106,7 +106,7 @@ class WireNamesTest {
     }
 
     private void addJsonNames() throws IOException, ReflectiveOperationException {
-        var mappers = new ArrayList<JsonNames>();
+        var namesPerMapper = new ArrayList<JsonNames>();
         for (var line : Files.readAllLines(Path.of("resources/json-roots.txt"))) {
             if (line.isEmpty() || line.startsWith("#")) {
                 continue;
@@ -114,18 +114,18 @@ class WireNamesTest {
             var fields = line.split(" ", -1);
             var type = Class.forName(fields[2]);
             if (fields[0].equals("mapper")) {
-                mappers.add(new JsonNames(fields[1], mapperOf(type), kryo.labels()));
+                namesPerMapper.add(new JsonNames(fields[1], mapperOf(type), kryo.labels()));
             } else {
-                mappers.getLast().add(fields[1], type);
+                namesPerMapper.getLast().add(fields[1], type);
             }
         }
-        var apiMapper = mappers.getFirst();
+        var apiNames = namesPerMapper.getFirst();
         for (var event : kryo.eventTypes()) {
-            apiMapper.add("event", event);
+            apiNames.add("event", event);
         }
-        for (var mapper : mappers) {
-            lines.addAll(mapper.lines());
-            mapper.labels().forEach((type, label) -> addToLegend("json", type, label));
+        for (var names : namesPerMapper) {
+            lines.addAll(names.lines());
+            names.labels().forEach((type, label) -> addToLegend("json", type, label));
         }
     }
 

@@ -119,14 +119,14 @@ class XenTest {
                 .until(() ->
                         SERVERS.stream()
                                 .allMatch(server ->
-                                        get(server, "servers/" + server)
+                                        getJson(server, "servers/" + server)
                                                 .path("state")
                                                 .asText()
                                                 .equals("up")));
         Script.run("../../belay", "vm", "adopt", "web", "--api", "http://10.97.0.2:7350");
         Script.run("../../belay", "vm", "start", "web", "--api", "http://10.97.0.1:7350");
         awaitVmField("protection", "PROTECTED");
-        var firstServer = get("witness", "vms/web").path("primary").asText();
+        var firstServer = getJson("witness", "vms/web").path("primary").asText();
         var secondServer = SERVERS.get(1 - SERVERS.indexOf(firstServer));
         var bootId = awaitBootId();
         assertThat(guest.appendLineToDisk("first")).contains(1L);
@@ -160,12 +160,12 @@ class XenTest {
                 .pollInterval(Duration.ofMillis(500))
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    var vm = get("witness", "vms/web");
+                    var vm = getJson("witness", "vms/web");
                     assertThat(vm.path(field).asText()).as("%s", vm).isEqualTo(value);
                 });
     }
 
-    private static JsonNode get(String node, String path) {
+    private static JsonNode getJson(String node, String path) {
         return RawApi.call(
                         URI.create("http://10.97.0." + (NODES.indexOf(node) + 1) + ":7350"),
                         "GET",

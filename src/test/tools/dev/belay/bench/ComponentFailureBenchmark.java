@@ -39,13 +39,13 @@ final class ComponentFailureBenchmark {
                 true,
                 UPLINK_TARGET_MILLIS);
 
-        private final String description;
+        private final String metricKeyPrefix;
         private final ComponentFault fault;
         private final boolean onPrimary;
         private final double targetMillis;
 
-        Scenario(String description, ComponentFault fault, boolean onPrimary, double targetMillis) {
-            this.description = description;
+        Scenario(String metricKeyPrefix, ComponentFault fault, boolean onPrimary, double targetMillis) {
+            this.metricKeyPrefix = metricKeyPrefix;
             this.fault = fault;
             this.onPrimary = onPrimary;
             this.targetMillis = targetMillis;
@@ -99,19 +99,19 @@ final class ComponentFailureBenchmark {
                     testbed.lab().crashNodeProcess(server);
                     testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
                 }
-                var statistics = client.stats();
-                if (statistics.failure().isPresent() || writer.failure().isPresent()) {
+                var stats = client.stats();
+                if (stats.failure().isPresent() || writer.failure().isPresent()) {
                     throw new LabException(
-                            "a client lost its connection: " + statistics + writer.failure());
+                            "a client lost its connection: " + stats + writer.failure());
                 }
-                wrongReplies = statistics.wrongReplyCount();
+                wrongReplies = stats.wrongReplyCount();
             }
             testbed.restartGuest();
             diskLineCounts = writer.verify();
         }
         return List.of(
                 Metric.of(
-                        scenario.description + " -> longest write",
+                        scenario.metricKeyPrefix + " -> longest write",
                         "ms",
                         maxWriteLatencies,
                         scenario.targetMillis),

@@ -54,7 +54,7 @@ final class ConcurrentClients {
         try (var executor =
                 Executors.newThreadPerTaskExecutor(Thread.ofPlatform().daemon().factory())) {
             try {
-                runOnEachClient(
+                runOncePerClient(
                         executor,
                         duration,
                         () -> connections.add(workload.connector().open(guest)));
@@ -62,7 +62,7 @@ final class ConcurrentClients {
                 var startNanos = System.nanoTime();
                 var deadlineNanos = startNanos + duration.toNanos();
                 var latencies =
-                        runOnEachClient(
+                        runOncePerClient(
                                         executor,
                                         duration,
                                         () ->
@@ -94,7 +94,7 @@ final class ConcurrentClients {
         return latencies;
     }
 
-    private <T> List<T> runOnEachClient(
+    private <T> List<T> runOncePerClient(
             ExecutorService executor, Duration duration, Callable<T> task) {
         try {
             var results = new ArrayList<T>();

@@ -89,7 +89,7 @@ final class CostBench implements Callable<Integer> {
         var out = spec.commandLine().getOut();
         out.println(json ? results.json() : results.table());
         out.flush();
-        return results.failureCount() > 0 ? 1 : 0;
+        return results.failedMeasurementCount() > 0 ? 1 : 0;
     }
 
     private LockstepCost.Interval parseInterval(String text) {

@@ -90,7 +90,7 @@ final class DiskBench implements Callable<Integer> {
         if (isSelected("holes")) {
             var initialSync = InitialSyncTime.measure(progress);
             results.put("holes", initialSync);
-            out.print(json ? "" : initialSync.table() + "\n\n");
+            out.print(json ? "" : initialSync.formatTable() + "\n\n");
         }
         if (isSelected("heap")) {
             var heapSamples = ResyncHeapUsage.measure(progress);

@@ -190,14 +190,14 @@ final class DiskGraphs implements AutoCloseable {
                                 .withFastPath(true));
         // Disable locking, because the daemon already holds the lock on this file.
         fastPathNode.findParent("locking").put("locking", "off");
-        var images = new LinkedHashMap<String, String>();
-        images.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode));
-        images.put("unmirrored", toImageArgument(blockNode(localDaemon, DISK)));
-        images.put("unmirrored, fast path", toImageArgument(fastPathNode));
-        images.put("mirrored", toImageArgument(mirroredBlockNode(DISK)));
-        images.put(
+        var argumentsByLabel = new LinkedHashMap<String, String>();
+        argumentsByLabel.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode));
+        argumentsByLabel.put("unmirrored", toImageArgument(blockNode(localDaemon, DISK)));
+        argumentsByLabel.put("unmirrored, fast path", toImageArgument(fastPathNode));
+        argumentsByLabel.put("mirrored", toImageArgument(mirroredBlockNode(DISK)));
+        argumentsByLabel.put(
                 "mirrored, fast path", toImageArgument(mirroredBlockNode(DISK.withFastPath(true))));
-        return images;
+        return argumentsByLabel;
     }
 
     private ObjectNode blockNode(Manifest daemon, DiskSpec disk) {
@@ -211,17 +211,17 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     private ObjectNode mirroredBlockNode(DiskSpec disk) {
-        var quorum = PairQemuArguments.quorumNode(0, EPOCH, "");
-        quorum.putArray("children")
+        var quorumNode = PairQemuArguments.quorumNode(0, EPOCH, "");
+        quorumNode.putArray("children")
                 .add(blockNode(localDaemon, disk))
                 .add(blockNode(remoteDaemon, DISK));
-        return quorum;
+        return quorumNode;
     }
 
     private static String toImageArgument(ObjectNode child) {
-        var top = QmpClient.arguments().put("driver", "raw");
-        top.set("file", child);
-        return "json:" + top;
+        var topNode = QmpClient.arguments().put("driver", "raw");
+        topNode.set("file", child);
+        return "json:" + topNode;
     }
 
     double daemonCpuSeconds() {

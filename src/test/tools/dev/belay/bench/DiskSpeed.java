@@ -91,16 +91,16 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                     measureWorkload(graphs, workload, roundCount, rows);
                 }
                 result.rows.addAll(rows);
-                double md5MibPerSecond = graphs.checksumMibPerSecond(false);
-                double fastMibPerSecond = graphs.checksumMibPerSecond(true);
+                double sequentialMd5Rate = graphs.checksumMibPerSecond(false);
+                double checksumRate = graphs.checksumMibPerSecond(true);
                 result.notes.add(
                         String.format(
                                 Locale.ROOT,
                                 "%s file: %s; checksums at %.0f MiB/s, %.1f times as fast as sequential MD5",
                                 fileKind,
                                 extents,
-                                fastMibPerSecond,
-                                fastMibPerSecond / md5MibPerSecond));
+                                checksumRate,
+                                checksumRate / sequentialMd5Rate));
             }
         }
         return result;
@@ -112,15 +112,15 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
      */
     private static void measureWorkload(
             DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {
-        var images = List.copyOf(graphs.imageArguments().values());
+        var imageArguments = List.copyOf(graphs.imageArguments().values());
         var overheadSamples =
-                images.stream().map(image -> run(graphs, image, workload, 1)).toList();
+                imageArguments.stream().map(imageArgument -> runBench(graphs, imageArgument, workload, 1)).toList();
         var previousRound =
-                images.stream()
-                        .map(image ->
-                                run(
+                imageArguments.stream()
+                        .map(imageArgument ->
+                                runBench(
                                         graphs,
-                                        image,
+                                        imageArgument,
                                         workload,
                                         workload.options().contains("1M")
                                                 ? MIN_REQUESTS
@@ -129,11 +129,11 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         var rounds = new ArrayList<List<Sample>>();
         while (rounds.size() < roundCount) {
             var round = new ArrayList<Sample>();
-            for (int i = 0; i < images.size(); i++) {
+            for (int i = 0; i < imageArguments.size(); i++) {
                 round.add(
-                        run(
+                        runBench(
                                 graphs,
-                                images.get(i),
+                                imageArguments.get(i),
                                 workload,
                                 (int)
                                         Math.max(
@@ -173,7 +173,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         return rounds.stream().mapToDouble(value).sorted().toArray()[rounds.size() / 2];
     }
 
-    private static Sample run(DiskGraphs graphs, String image, Workload workload, int requests) {
+    private static Sample runBench(DiskGraphs graphs, String imageArgument, Workload workload, int requests) {
         graphs.renewLease();
         double initialDaemonCpuSeconds = graphs.daemonCpuSeconds();
         var script = "TIMEFORMAT='%3U %3S'; time \"$0\" bench -t none --pattern 7 -c $1 $2 \"$3\"";
@@ -187,7 +187,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                 DiskGraphs.programFromEnv("QEMU_IMG").toString(),
                                 Integer.toString(requests),
                                 workload.options(),
-                                image));
+                                imageArgument));
         var times = TIMING_OUTPUT.matcher(result.output());
         if (!result.isSuccess() || !times.find()) {
             throw new LabException("qemu-img bench failed: " + result.errorMessage());

@@ -75,9 +75,9 @@ final class DiskWriteClient implements AutoCloseable {
         try {
             while (!closed) {
                 var line = ledger.nextLine();
-                var sentAt = System.nanoTime();
+                var sentAtNanos = System.nanoTime();
                 ledger.acknowledge(line, Long.parseLong(request(socket, line)));
-                var latencyNanos = System.nanoTime() - sentAt;
+                var latencyNanos = System.nanoTime() - sentAtNanos;
                 maxLatencyNanos.accumulateAndGet(latencyNanos, Math::max);
                 latenciesMillis.add(latencyNanos / 1e6);
                 Thread.sleep(WRITE_INTERVAL);

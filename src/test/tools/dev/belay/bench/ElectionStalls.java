@@ -78,7 +78,7 @@ public final class ElectionStalls {
         long endNanos = System.nanoTime();
         switch (fault) {
             case KILLED -> lab.start(leader);
-            case SILENT -> lab.heal(leader);
+            case SILENT -> lab.endIsolation(leader);
         }
         var hostLatency = hostMonitor.latencyBetween(startNanos, endNanos);
         return new Stall(
@@ -93,7 +93,7 @@ public final class ElectionStalls {
     private static Duration maxLatency(
             VoterLab lab, String failedLeader, String operation, long startNanos, long endNanos) {
         var requestsDuringFault =
-                lab.requests().stream()
+                lab.completedRequests().stream()
                         .filter(request -> !request.voter().equals(failedLeader))
                         .filter(request -> request.operation().equals(operation))
                         .filter(request ->

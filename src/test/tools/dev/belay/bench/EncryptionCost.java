@@ -47,7 +47,7 @@ final class EncryptionCost {
             int runs, Duration sampleTime, LabOptions.ProgressListener progress) {
         try (var testbed = LockstepTestbed.start("RESTART", progress)) {
             var benchmark = new EncryptionCost(testbed, sampleTime, progress);
-            var plaintext = benchmark.measurePhase("unencrypted", runs);
+            var unencrypted = benchmark.measurePhase("unencrypted", runs);
             progress.report("encrypting");
             testbed.lab().post(ENCRYPTION_PATH);
             LockstepTestbed.await(
@@ -59,15 +59,15 @@ final class EncryptionCost {
                                     .isPresent());
             var encrypted = benchmark.measurePhase("encrypted", runs);
             return List.of(
-                    Metric.of("a mirrored write, readable", "ms", plaintext.writeLatencies()),
+                    Metric.of("a mirrored write, readable", "ms", unencrypted.writeLatencies()),
                     Metric.of("... encrypted", "ms", encrypted.writeLatencies()),
                     Metric.of(
-                            "pause for a checkpoint, readable", "ms", plaintext.checkpointPauses()),
+                            "pause for a checkpoint, readable", "ms", unencrypted.checkpointPauses()),
                     Metric.of("... encrypted", "ms", encrypted.checkpointPauses()),
                     Metric.of(
                             "longest wait at a power cut, readable",
                             "ms",
-                            plaintext.failoverStalls()),
+                            unencrypted.failoverStalls()),
                     Metric.of("... encrypted", "ms", encrypted.failoverStalls()));
         }
     }

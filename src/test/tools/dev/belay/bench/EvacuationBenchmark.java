@@ -57,11 +57,11 @@ final class EvacuationBenchmark {
                                                 evacuationTimesMillis.getLast(),
                                                 longestWaitsMillis.getLast()));
             }
-            var statistics = client.stats();
-            if (statistics.failure().isPresent()) {
-                throw new LabException("the client lost its connection: " + statistics);
+            var stats = client.stats();
+            if (stats.failure().isPresent()) {
+                throw new LabException("the client lost its connection: " + stats);
             }
-            wrongReplies = statistics.wrongReplyCount();
+            wrongReplies = stats.wrongReplyCount();
         }
         var description = "maintenance, disk " + disk.name().toLowerCase(Locale.ROOT);
         return List.of(

@@ -133,9 +133,9 @@ final class FailoverBench implements Callable<Integer> {
     }
 
     private List<Benchmark> selectedBenchmarks() {
-        var names = BENCHMARKS.stream().map(Benchmark::name).collect(Collectors.toSet());
+        var knownNames = BENCHMARKS.stream().map(Benchmark::name).collect(Collectors.toSet());
         for (var name : selectedNames) {
-            if (!names.contains(name)) {
+            if (!knownNames.contains(name)) {
                 throw new ParameterException(
                         spec.commandLine(), "unknown benchmark '" + name + "'");
             }

@@ -96,9 +96,9 @@ final class GuestLoadGenerator {
             var endNanos = warmUpEndNanos + duration.toNanos();
             while (System.nanoTime() < endNanos) {
                 var sentNanos = System.nanoTime();
-                var nanos = connection.measureRoundTripNanos();
+                var roundTripNanos = connection.measureRoundTripNanos();
                 if (sentNanos >= warmUpEndNanos) {
-                    latencies.add(nanos / 1e6);
+                    latencies.add(roundTripNanos / 1e6);
                 }
                 RestartTestbed.sleep(THINK_TIME);
             }

@@ -34,11 +34,11 @@ record IdleVms(Lab lab) {
     }
 
     void awaitProtected(int vmCount) {
-        await(vmCount, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
+        awaitVms(vmCount, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
     }
 
     void awaitUnmirroredOn(String server, int vmCount) {
-        await(
+        awaitVms(
                 vmCount,
                 "run alone on " + server,
                 vm ->
@@ -47,7 +47,7 @@ record IdleVms(Lab lab) {
                                 && vm.path("secondary").isNull());
     }
 
-    private void await(int vmCount, String description, Predicate<JsonNode> condition) {
+    private void awaitVms(int vmCount, String description, Predicate<JsonNode> condition) {
         if (!Await.until(TIMEOUT, POLL_MILLIS, () -> countMatching(condition) == vmCount)) {
             throw new LabException(
                     "timed out waiting for %d VMs to %s".formatted(vmCount, description));

@@ -46,19 +46,19 @@ record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double spa
     private static double measureSyncSeconds(Lab lab, String vm, int strideBytes)
             throws IOException {
         var vms = new IdleVms(lab);
-        var primary = lab.servers().getFirst();
-        var mirror = lab.servers().getLast();
-        lab.post("/api/v1/servers/%s/maintenance".formatted(mirror));
+        var primaryServer = lab.servers().getFirst();
+        var mirrorServer = lab.servers().getLast();
+        lab.post("/api/v1/servers/%s/maintenance".formatted(mirrorServer));
         vms.create(vm, Math.ceilDiv(DISK_BYTES, 1 << 20));
-        vms.awaitUnmirroredOn(primary, 1);
-        writeBlocks(vms.diskFile(primary, vm), strideBytes);
+        vms.awaitUnmirroredOn(primaryServer, 1);
+        writeBlocks(vms.diskFile(primaryServer, vm), strideBytes);
 
         long startNanos = System.nanoTime();
-        lab.post("/api/v1/servers/%s/activate".formatted(mirror));
+        lab.post("/api/v1/servers/%s/activate".formatted(mirrorServer));
         vms.awaitProtected(1);
         double seconds = (System.nanoTime() - startNanos) / 1e9;
 
-        if (Files.mismatch(vms.diskFile(primary, vm), vms.diskFile(mirror, vm)) >= 0) {
+        if (Files.mismatch(vms.diskFile(primaryServer, vm), vms.diskFile(mirrorServer, vm)) >= 0) {
             throw new LabException("the mirror of %s differs".formatted(vm));
         }
         lab.delete("/api/v1/vms/%s?force=true".formatted(vm));
@@ -83,7 +83,7 @@ record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double spa
         }
     }
 
-    String table() {
+    String formatTable() {
         return ColumnFormatter.formatTable(
                 1,
                 List.of("FIRST MIRROR", "DENSE, S", HOLE_COUNT + " HOLES, S", "RATIO"),

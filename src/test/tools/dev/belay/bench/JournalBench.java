@@ -181,7 +181,7 @@ public final class JournalBench {
                                 BootstrapSetup.create(config), new JournalSetup(journal)));
         try {
             var event = "e".repeat(EVENT_BYTES);
-            return measure(() ->
+            return measureLatencies(() ->
                     AskPattern.<PersistEvent, Done>ask(
                                     system,
                                     replyTo -> new PersistEvent(event, replyTo),
@@ -211,7 +211,7 @@ public final class JournalBench {
     private static Latencies measureFsync(Path file) throws Exception {
         try (var channel =
                 FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-            return measure(() -> {
+            return measureLatencies(() -> {
                 channel.write(ByteBuffer.wrap(new byte[EVENT_BYTES]));
                 channel.force(false);
                 return file;
@@ -219,11 +219,11 @@ public final class JournalBench {
         }
     }
 
-    private static Latencies measure(Callable<?> step) throws Exception {
+    private static Latencies measureLatencies(Callable<?> operation) throws Exception {
         var latencies = new ArrayList<Duration>();
         for (int i = 0; i < WARM_UP_EVENTS + MEASURED_EVENTS; i++) {
             long startNanos = System.nanoTime();
-            var _ = step.call();
+            var _ = operation.call();
             if (i >= WARM_UP_EVENTS) {
                 latencies.add(Duration.ofNanos(System.nanoTime() - startNanos));
             }

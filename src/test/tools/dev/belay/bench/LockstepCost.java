@@ -61,12 +61,12 @@ final class LockstepCost {
     /**
      * The parameters of a benchmark run.
      *
-     * @param duration the duration of a single measurement; each checkpoint interval needs eight
+     * @param measurementDuration the duration of a single measurement; each checkpoint interval needs eight
      *     measurements
      */
     record Plan(
             int runs,
-            Duration duration,
+            Duration measurementDuration,
             List<Interval> intervals,
             LabOptions.ProgressListener progress) {}
 
@@ -115,12 +115,12 @@ final class LockstepCost {
             var standaloneSamples = new EnumMap<ReplyKind, Sample>(ReplyKind.class);
             for (var replyKind : ReplyKind.values()) {
                 standaloneSamples.put(
-                        replyKind, sample(BareColo.GUEST_ADDRESS, replyKind, plan.duration()));
+                        replyKind, measureSample(BareColo.GUEST_ADDRESS, replyKind, plan.measurementDuration()));
             }
             bareQemu.enterLockstep();
             for (var replyKind : ReplyKind.values()) {
                 var initialTotals = bareQemu.checkpointTotals();
-                var lockstepSample = sample(BareColo.GUEST_ADDRESS, replyKind, plan.duration());
+                var lockstepSample = measureSample(BareColo.GUEST_ADDRESS, replyKind, plan.measurementDuration());
                 rows.add(
                         new Row(
                                 replyKind,
@@ -143,7 +143,7 @@ final class LockstepCost {
         try (var testbed = LockstepTestbed.start("RESTART", plan.progress())) {
             var configsByServer = new TreeMap<String, NodeConfig>();
             for (var replyKind : ReplyKind.values()) {
-                sample(testbed.guestAddress(), replyKind, WARM_UP);
+                measureSample(testbed.guestAddress(), replyKind, WARM_UP);
             }
             while (!remainingIntervals.isEmpty()) {
                 rows.addAll(
@@ -152,11 +152,11 @@ final class LockstepCost {
             }
         } catch (IOException | RuntimeException e) {
             failureCount++;
-            var interval =
+            var failedStep =
                     remainingIntervals.isEmpty()
                             ? "cleanup"
                             : remainingIntervals.removeFirst().label();
-            plan.progress().report("%s FAILED: %s".formatted(interval, e));
+            plan.progress().report("%s FAILED: %s".formatted(failedStep, e));
         }
     }
 
@@ -178,7 +178,7 @@ final class LockstepCost {
         for (var replyKind : ReplyKind.values()) {
             var initialTotals = CheckpointTotals.read(testbed);
             lockstepSamples.put(
-                    replyKind, sample(testbed.guestAddress(), replyKind, plan.duration()));
+                    replyKind, measureSample(testbed.guestAddress(), replyKind, plan.measurementDuration()));
             checkpoints.put(replyKind, CheckpointTotals.readSince(initialTotals, testbed));
         }
         testbed.leaveLockstep();
@@ -189,7 +189,7 @@ final class LockstepCost {
                     new Row(
                             replyKind,
                             interval.label(),
-                            sample(testbed.guestAddress(), replyKind, plan.duration()),
+                            measureSample(testbed.guestAddress(), replyKind, plan.measurementDuration()),
                             getOrThrow(lockstepSamples, replyKind),
                             getOrThrow(checkpoints, replyKind));
             results.add(row);
@@ -206,7 +206,7 @@ final class LockstepCost {
         return value;
     }
 
-    private static Sample sample(String address, ReplyKind replyKind, Duration duration) {
+    private static Sample measureSample(String address, ReplyKind replyKind, Duration duration) {
         return new Sample(
                 GuestLoadGenerator.measureLatenciesMillis(address, replyKind, duration),
                 List.of(GuestLoadGenerator.measureRepliesPerSecond(address, replyKind, duration)));

@@ -12,9 +12,9 @@ import java.util.stream.Stream;
  * Formats the results of {@link LockstepCost} as a table or as JSON. The report labels each result
  * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
  *
- * @param failureCount the number of checkpoint intervals that could not be measured
+ * @param failedMeasurementCount the number of checkpoint intervals that could not be measured
  */
-record LockstepCostReport(List<Row> rows, int failureCount) {
+record LockstepCostReport(List<Row> rows, int failedMeasurementCount) {
     private static final List<String> HEADER =
             List.of(
                     "OUTPUT",

@@ -39,7 +39,7 @@ final class LockstepFailoverBenchmark {
     private List<Double> fsyncMillis = List.of();
     private int failedRuns;
     private long replyCount;
-    private long wrongReplies;
+    private long wrongReplyCount;
     private DiskWriteClient.LineCounts diskLineCounts = DiskWriteClient.LineCounts.NONE;
     private long unverifiedDiskLines;
 
@@ -108,7 +108,7 @@ final class LockstepFailoverBenchmark {
                         Run::resyncStall,
                         RESYNC_STALL_TARGET_MILLIS),
                 errorCountMetric(
-                        "replies wrong, lost or twice, of " + replyCount, "replies", wrongReplies),
+                        "replies wrong, lost or twice, of " + replyCount, "replies", wrongReplyCount),
                 errorCountMetric(
                         "acknowledged disk lines lost, of "
                                 + diskLineCounts.acknowledged()
@@ -190,7 +190,7 @@ final class LockstepFailoverBenchmark {
             } finally {
                 var statistics = client.stats();
                 replyCount += statistics.replyCount();
-                wrongReplies +=
+                wrongReplyCount +=
                         statistics.wrongReplyCount() + (statistics.failure().isPresent() ? 1 : 0);
             }
         }
@@ -245,7 +245,7 @@ final class LockstepFailoverBenchmark {
         var primary = awaitStablePrimary(testbed);
         var failoversBefore = testbed.vmJson().path("failovers").asInt();
         Instant faultTime;
-        double newConnection;
+        double newConnectionMillis;
         try (var prober = new ConnectionProber(testbed.guestAddress())) {
             LockstepTestbed.await(
                     "replies on new connections", () -> prober.replyCount() > WARM_UP_CONNECTIONS);
@@ -257,27 +257,27 @@ final class LockstepFailoverBenchmark {
             LockstepTestbed.await(
                     "a reply on a new connection",
                     () -> prober.recoveredAt(faultNanos, injectionDoneNanos).isPresent());
-            newConnection =
+            newConnectionMillis =
                     (prober.recoveredAt(faultNanos, injectionDoneNanos).orElseThrow() - faultNanos)
                             / 1e6;
         }
-        var existingConnection = client.awaitMoreReplies().longestWait().toNanos() / 1e6;
+        var existingConnectionMillis = client.awaitMoreReplies().longestWait().toNanos() / 1e6;
         LockstepTestbed.await(
                 "the failover report",
                 () ->
                         testbed.vmJson().path("failovers").asInt() > failoversBefore
                                 && testbed.latestFailoverReport().path("to").isTextual());
         var report = testbed.latestFailoverReport();
-        var servingTime = readServingTime(testbed.lab(), report.path("to").asText(), faultTime);
+        var servingSince = readServingStart(testbed.lab(), report.path("to").asText(), faultTime);
         client.resetLongestWait();
-        var resyncStart = servingTime;
+        var resyncStart = servingSince;
         if (fault.affectsWholeServer()) {
             fault.recover(testbed.lab(), primary);
             testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
             resyncStart = Instant.now();
         }
         testbed.awaitLockstepOn(report.path("to").asText());
-        var resync = millisBetween(resyncStart, Instant.now());
+        var resyncMillis = millisBetween(resyncStart, Instant.now());
         var statistics = client.awaitMoreReplies();
         if (!statistics.isErrorFree()) {
             throw new LabException(
@@ -287,14 +287,14 @@ final class LockstepFailoverBenchmark {
             throw new LabException(
                     "the disk writer lost its connection: " + writer.failure().get());
         }
-        var resyncStall = statistics.longestWait().toNanos() / 1e6;
+        var resyncStallMillis = statistics.longestWait().toNanos() / 1e6;
         var run =
                 new Run(
-                        millisBetween(faultTime, servingTime),
-                        newConnection,
-                        existingConnection,
-                        resync,
-                        resyncStall,
+                        millisBetween(faultTime, servingSince),
+                        newConnectionMillis,
+                        existingConnectionMillis,
+                        resyncMillis,
+                        resyncStallMillis,
                         decisionMillis(report));
         logRun(primary, run, faultTime, report);
         return run;
@@ -304,7 +304,7 @@ final class LockstepFailoverBenchmark {
      * Returns when the new primary began to serve clients, according to its log. The time in the
      * failover report is too late, because it includes the delay of notifying the cluster.
      */
-    private static Instant readServingTime(Lab lab, String newPrimary, Instant since) {
+    private static Instant readServingStart(Lab lab, String newPrimary, Instant since) {
         try (var logLines = Files.lines(lab.logFile(newPrimary))) {
             return NodeLog.findServingStartTime(logLines, RestartTestbed.VM_NAME, since)
                     .orElseThrow(() ->

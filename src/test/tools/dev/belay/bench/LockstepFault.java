@@ -9,7 +9,7 @@ import java.util.OptionalDouble;
  * take over.
  */
 enum LockstepFault {
-    QEMU_KILLED("primary's QEMU killed", Targets.DETECTED_IMMEDIATELY) {
+    QEMU_KILLED("primary's QEMU killed", Targets.IF_DETECTED_IMMEDIATELY) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             var pid = testbed.qemuPid(primary);
@@ -20,20 +20,20 @@ enum LockstepFault {
     },
     /** The server's kernel keeps running and refuses connections. */
     ALL_PROCESSES_KILLED(
-            "all processes of the primary's server killed", Targets.DETECTED_IMMEDIATELY) {
+            "all processes of the primary's server killed", Targets.IF_DETECTED_IMMEDIATELY) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             return testbed.lab().killProcesses(primary);
         }
     },
-    POWER_CUT("power of the primary's server cut", Targets.DETECTED_BY_TIMEOUT) {
+    POWER_CUT("power of the primary's server cut", Targets.IF_DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             return testbed.lab().cutPower(primary);
         }
     },
     /** The server is cut off from the cluster network, but keeps running the VM. */
-    NETWORK_PARTITION("cluster network of the primary's server cut", Targets.DETECTED_BY_TIMEOUT) {
+    NETWORK_PARTITION("cluster network of the primary's server cut", Targets.IF_DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             var faultTime = Instant.now();
@@ -48,7 +48,7 @@ enum LockstepFault {
         }
     },
     /** All processes on the server are suspended, and resume later. */
-    SERVER_PAUSED("the primary's server paused", Targets.DETECTED_BY_TIMEOUT) {
+    SERVER_PAUSED("the primary's server paused", Targets.IF_DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             var faultTime = Instant.now();
@@ -80,10 +80,10 @@ enum LockstepFault {
          * The targets for faults that close connections and are therefore detected without a
          * timeout.
          */
-        private static final Targets DETECTED_IMMEDIATELY =
+        private static final Targets IF_DETECTED_IMMEDIATELY =
                 new Targets(60, 100, 260, OptionalDouble.of(200));
 
-        private static final Targets DETECTED_BY_TIMEOUT =
+        private static final Targets IF_DETECTED_BY_TIMEOUT =
                 new Targets(1000, 1000, 1000, OptionalDouble.empty());
 
         Targets plus(double extraMillis) {

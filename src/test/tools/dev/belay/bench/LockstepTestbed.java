@@ -38,24 +38,24 @@ final class LockstepTestbed implements AutoCloseable {
     static LockstepTestbed start(
             String level, TestVm.Disk disk, LabOptions.ProgressListener progress) {
         progress.report("starting a lab and a VM with disk kind " + disk);
-        var vmSetup =
+        var testVm =
                 TestVm.of(RestartTestbed.VM_NAME)
                         .withLevel(level)
                         .withDisk(disk)
                         .withBootTimeout(TIMEOUT);
-        return startWithCustomVm(lab -> lab.createVm(vmSetup).address());
+        return startWithCustomVm(lab -> lab.createVm(testVm).address());
     }
 
     /**
      * Starts a cluster with a custom VM.
      *
-     * @param vmSetup a function that creates a VM named {@link RestartTestbed#VM_NAME} and returns
+     * @param createVm a function that creates a VM named {@link RestartTestbed#VM_NAME} and returns
      *     its IP address
      */
-    static LockstepTestbed startWithCustomVm(Function<Lab, String> vmSetup) {
+    static LockstepTestbed startWithCustomVm(Function<Lab, String> createVm) {
         var lab = Lab.up(RestartTestbed.options());
         try {
-            return new LockstepTestbed(lab, vmSetup.apply(lab));
+            return new LockstepTestbed(lab, createVm.apply(lab));
         } catch (RuntimeException e) {
             lab.down();
             throw e;
@@ -93,7 +93,7 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     long qemuPid(String server) {
-        return lab.qemus(RestartTestbed.VM_NAME).stream()
+        return lab.qemuProcesses(RestartTestbed.VM_NAME).stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()
                 .orElseThrow(() -> new LabException(server + " has no QEMU process for the VM"))
@@ -171,7 +171,7 @@ final class LockstepTestbed implements AutoCloseable {
                 () ->
                         vmJson().path("state").asText().equals("Running")
                                 && vmJson().path("secondary").isTextual()
-                                && lab.qemus(RestartTestbed.VM_NAME).size() == 1);
+                                && lab.qemuProcesses(RestartTestbed.VM_NAME).size() == 1);
     }
 
     /** Leaves lockstep and power-cycles the guest, so that it rereads its disk. */

@@ -70,7 +70,7 @@ final class ProcessCrashBenchmark {
                 var remaining = OBSERVATION_TIME.minusNanos(System.nanoTime() - killedAtNanos);
                 RestartTestbed.sleep(remaining.isNegative() ? Duration.ZERO : remaining);
                 var isUndisturbed =
-                        testbed.lab().qemus(RestartTestbed.VM_NAME).equals(List.of(qemu))
+                        testbed.lab().qemuProcesses(RestartTestbed.VM_NAME).equals(List.of(qemu))
                                 && testbed.epoch() == epoch;
                 disturbedCount += isUndisturbed ? 0 : 1;
                 plan.progress()

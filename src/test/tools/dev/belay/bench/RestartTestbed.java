@@ -73,7 +73,7 @@ final class RestartTestbed implements AutoCloseable {
 
     void deleteVm() {
         lab.delete("/api/v1/vms/" + VM_NAME + "?force=true");
-        await("the VM to be deleted", () -> vmJson().isEmpty() && lab.qemus(VM_NAME).isEmpty());
+        await("the VM to be deleted", () -> vmJson().isEmpty() && lab.qemuProcesses(VM_NAME).isEmpty());
     }
 
     Optional<JsonNode> vmJson() {
@@ -90,7 +90,7 @@ final class RestartTestbed implements AutoCloseable {
                 () ->
                         vmJson().filter(vm -> vm.path("state").asText().equals("Running"))
                                         .isPresent()
-                                && lab.qemus(VM_NAME).size() == 1);
+                                && lab.qemuProcesses(VM_NAME).size() == 1);
     }
 
     /** Waits until the cluster and the VM have fully recovered. */
@@ -102,7 +102,7 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     Lab.Qemu qemu() {
-        var processes = lab.qemus(VM_NAME);
+        var processes = lab.qemuProcesses(VM_NAME);
         if (processes.size() != 1) {
             throw new LabException("the VM must have exactly one QEMU process, found " + processes);
         }
@@ -115,14 +115,14 @@ final class RestartTestbed implements AutoCloseable {
                 awaitValue(
                         "a new QEMU process",
                         () ->
-                                lab.qemus(VM_NAME).stream()
+                                lab.qemuProcesses(VM_NAME).stream()
                                         .filter(qemu -> !qemu.equals(oldQemu))
                                         .map(Lab.Qemu::startedAt)
                                         .findFirst());
         return Duration.between(faultTime, startedAt).toNanos() / 1e6;
     }
 
-    String leader() {
+    String raftLeader() {
         return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
     }
 
@@ -130,14 +130,14 @@ final class RestartTestbed implements AutoCloseable {
      * Restarts the other nodes until the server is both the Raft leader and the oldest cluster
      * member. The oldest member hosts Pekko's shard coordinator.
      */
-    void makeLeader(String server) {
+    void makeLeaderAndOldest(String server) {
         var otherNodes = lab.nodes().stream().filter(node -> !node.equals(server)).toList();
         otherNodes.forEach(this::crashAndAwaitRecovery);
-        for (int attempts = 0; !leader().equals(server); attempts++) {
+        for (int attempts = 0; !raftLeader().equals(server); attempts++) {
             if (attempts == MAX_LEADER_ATTEMPTS) {
                 throw new LabException(server + " did not become the Raft leader");
             }
-            crashAndAwaitRecovery(leader());
+            crashAndAwaitRecovery(raftLeader());
         }
         progress.report(server + " is now the Raft leader");
     }

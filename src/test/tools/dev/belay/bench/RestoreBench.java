@@ -56,7 +56,7 @@ final class RestoreBench implements Callable<Integer> {
             runBelay(lab, "vm", "stop", "source", "--kill", "--wait");
             var disk = diskCopyDirectory.resolve("source/root.raw");
             System.err.println("backing up 1 GiB of data");
-            writeFirstGib(disk);
+            writeHalfCompressibleGib(disk);
             Runnable runBackup =
                     () -> runBelay(lab, "vm", "backup", "source", "--to", backupRoot.toString());
             double fullSeconds = ImportBench.measureSeconds(runBackup);
@@ -146,7 +146,7 @@ final class RestoreBench implements Callable<Integer> {
     }
 
     /** Writes 1 GiB of data that compresses to half its size. */
-    private static void writeFirstGib(Path disk) throws IOException {
+    private static void writeHalfCompressibleGib(Path disk) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);
         for (int pageOffset = 0; pageOffset < block.length; pageOffset += PAGE_BYTES) {

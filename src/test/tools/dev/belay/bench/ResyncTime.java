@@ -132,21 +132,21 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         LockstepTestbed.await(
                 "the resync to begin",
                 () ->
-                        currentVmStatus(testbed)
+                        freshVmStatus(testbed)
                                 .filter(vm -> vm.path("secondary").isTextual())
                                 .isPresent());
         long syncStartNanos = System.nanoTime();
         awaitProtected(testbed);
-        long now = System.nanoTime();
+        long protectedNanos = System.nanoTime();
         return new ResyncTime(
-                role, gib, (now - poweredOnNanos) / 1e9, (now - syncStartNanos) / 1e9);
+                role, gib, (protectedNanos - poweredOnNanos) / 1e9, (protectedNanos - syncStartNanos) / 1e9);
     }
 
     /**
      * Returns the VM's status, or empty if it is stale. A node that has just started may report the
      * state from before the power cut.
      */
-    private static Optional<JsonNode> currentVmStatus(LockstepTestbed testbed) {
+    private static Optional<JsonNode> freshVmStatus(LockstepTestbed testbed) {
         return testbed.lab().get(VM_PATH).filter(vm -> vm.path("current").asBoolean());
     }
 
@@ -155,7 +155,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                 TIMEOUT,
                 100,
                 () ->
-                        currentVmStatus(testbed)
+                        freshVmStatus(testbed)
                                 .filter(vm -> vm.path("protection").asText().equals("PROTECTED"))
                                 .isPresent())) {
             throw new LabException(

@@ -16,7 +16,7 @@ final class ScaleMetrics {
     private static final double PLACEMENT_TARGET_MILLIS = 1000;
 
     private record MetricDefinition(
-            String description, String unit, ToDoubleFunction<Costs> value) {}
+            String key, String unit, ToDoubleFunction<Costs> value) {}
 
     private static final List<MetricDefinition> DEFINITIONS =
             List.of(
@@ -43,16 +43,16 @@ final class ScaleMetrics {
         for (var definition : DEFINITIONS) {
             for (int i = 0; i < results.size(); i++) {
                 var costs = results.get(i);
-                var description = "%d VMs, %s".formatted(costs.vmCount(), definition.description());
+                var key = "%d VMs, %s".formatted(costs.vmCount(), definition.key());
                 var value = List.of(definition.value().applyAsDouble(costs));
                 if (i == 0) {
-                    metrics.add(Metric.of(description, definition.unit(), value));
+                    metrics.add(Metric.of(key, definition.unit(), value));
                 } else {
                     var previous = results.get(i - 1);
                     double vmCountRatio = (double) costs.vmCount() / previous.vmCount();
                     metrics.add(
                             Metric.of(
-                                    description,
+                                    key,
                                     definition.unit(),
                                     value,
                                     definition.value().applyAsDouble(previous) * vmCountRatio));
@@ -66,7 +66,7 @@ final class ScaleMetrics {
                     Metric.of(
                             "%d VMs, one created".formatted(costs.vmCount()),
                             "ms",
-                            List.of(millis(costs.createTime()))));
+                            List.of(millis(costs.creationTimePerVm()))));
         }
         for (var costs : results) {
             metrics.add(

@@ -82,7 +82,7 @@ final class ServerFailureBenchmark {
                 measureRestart(testbed, plan, mode, description, false, followerTimes);
             }
             while (leaderTimes.size() < plan.runs()) {
-                testbed.makeLeader(testbed.qemu().node());
+                testbed.makeLeaderAndOldest(testbed.qemu().node());
                 measureRestart(testbed, plan, mode, description, true, leaderTimes);
             }
         }
@@ -116,7 +116,7 @@ final class ServerFailureBenchmark {
         testbed.awaitStable();
         var oldQemu = testbed.qemu();
         var failedServer = oldQemu.node();
-        var isLeader = testbed.leader().equals(failedServer);
+        var isLeader = testbed.raftLeader().equals(failedServer);
         var millis = testbed.millisUntilReplaced(oldQemu, mode.inject(testbed.lab(), failedServer));
         if (isLeader == expectLeader) {
             times.add(millis);
@@ -143,7 +143,7 @@ final class ServerFailureBenchmark {
                 testbed.awaitStable();
                 try (var client = new EchoClient(guest.address())) {
                     client.start();
-                    testbed.await("a reply", () -> client.stats().replies() > 0);
+                    testbed.await("a reply", () -> client.stats().replyCount() > 0);
                     var failedServer = testbed.qemu().node();
                     client.markFault(testbed.lab().cutPower(failedServer));
                     testbed.await(

@@ -16,25 +16,25 @@ final class SnapshotImportBench {
 
     /** Imports a VM, removes it again, and returns how long the import took. */
     interface Importer {
-        double measureSeconds(Path vmConfig, String name) throws IOException;
+        double measureSeconds(Path vmx, String name) throws IOException;
     }
 
     private SnapshotImportBench() {}
 
     /** Returns a table of the results. The directory must contain {@code base-flat.vmdk}. */
     static String run(Path directory, int runs, Importer importer) throws IOException {
-        long size = Files.size(directory.resolve("base-flat.vmdk"));
-        var baseVmx = EsxiSnapshot.writeBaseDescriptor(directory, size);
+        long diskBytes = Files.size(directory.resolve("base-flat.vmdk"));
+        var baseVmx = EsxiSnapshotFormat.writeBaseDescriptor(directory, diskBytes);
         var changes =
-                EsxiSnapshot.randomChanges(
+                EsxiSnapshotFormat.randomChanges(
                         new Random(1),
-                        size,
-                        size / EsxiSnapshot.BLOCK_BYTES * CHANGED_PERCENT / 100);
+                        diskBytes,
+                        diskBytes / EsxiSnapshotFormat.BLOCK_BYTES * CHANGED_PERCENT / 100);
         // Warm up first, because class loading slows down the first import.
         importer.measureSeconds(baseVmx, "warm-up");
         var rows = new ArrayList<List<String>>();
-        for (var format : EsxiSnapshot.values()) {
-            var snapshotVmx = format.write(directory, "base", size, changes);
+        for (var format : EsxiSnapshotFormat.values()) {
+            var snapshotVmx = format.write(directory, "base", diskBytes, changes);
             for (int run = 1; run <= runs; run++) {
                 System.err.printf("%s: run %d of %d%n", format.type(), run, runs);
                 double baseSeconds = importer.measureSeconds(baseVmx, "base" + rows.size());

@@ -49,7 +49,7 @@ final class VoterLab implements AutoCloseable {
     private final Map<String, Process> processes = new TreeMap<>();
     private final Map<String, String> reportedLeaders = new ConcurrentSkipListMap<>();
     private boolean closed;
-    private final List<CompletedRequest> requests = new CopyOnWriteArrayList<>();
+    private final List<CompletedRequest> completedRequests = new CopyOnWriteArrayList<>();
     private final List<String> logLines = new CopyOnWriteArrayList<>();
 
     VoterLab(
@@ -166,7 +166,7 @@ final class VoterLab implements AutoCloseable {
                 var fields = line.split(" ", -1);
                 switch (fields[0]) {
                     case "renewed", "wrote" ->
-                            requests.add(
+                            completedRequests.add(
                                     new CompletedRequest(
                                             name,
                                             fields[0],
@@ -200,8 +200,8 @@ final class VoterLab implements AutoCloseable {
         return lines.subList(Math.max(0, lines.size() - MAX_LOG_LINES), lines.size());
     }
 
-    List<CompletedRequest> requests() {
-        return List.copyOf(requests);
+    List<CompletedRequest> completedRequests() {
+        return List.copyOf(completedRequests);
     }
 
     /** Waits until all voters agree on a leader and have responded promptly for a while. */
@@ -222,11 +222,11 @@ final class VoterLab implements AutoCloseable {
     }
 
     private boolean isResponsive(String voter) {
-        long since = System.nanoTime() - STABLE_PERIOD.toNanos();
+        long sinceNanos = System.nanoTime() - STABLE_PERIOD.toNanos();
         var recentRequests =
-                requests().stream()
+                completedRequests().stream()
                         .filter(request -> request.voter().equals(voter))
-                        .filter(request -> request.sentAtNanos() + request.latencyNanos() > since)
+                        .filter(request -> request.sentAtNanos() + request.latencyNanos() > sinceNanos)
                         .toList();
         // At least a third of the expected number of renewals must have completed.
         return recentRequests.size()
@@ -238,9 +238,9 @@ final class VoterLab implements AutoCloseable {
     }
 
     static void awaitTrue(Supplier<String> description, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > deadline) {
+            if (System.nanoTime() > deadlineNanos) {
                 throw new IllegalStateException(
                         "Timed out after %s waiting for %s".formatted(TIMEOUT, description.get()));
             }
@@ -276,7 +276,7 @@ final class VoterLab implements AutoCloseable {
         updateDropRules("add", name);
     }
 
-    void heal(String name) {
+    void endIsolation(String name) {
         updateDropRules("delete", name);
     }
 

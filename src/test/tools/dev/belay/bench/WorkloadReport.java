@@ -80,14 +80,14 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasu
                     Stream.concat(
                             metrics(description + ", SYSTEM", lockstep),
                             Stream.of(
-                                    singleValue(
+                                    singleValueMetric(
                                             "... early checkpoints a second",
                                             "checkpoints/s",
                                             checkpoints.earlyCount()
                                                     / checkpoints.elapsedSeconds()),
-                                    singleValue(
+                                    singleValueMetric(
                                             "... time paused", "%", checkpoints.percentPaused()),
-                                    singleValue(
+                                    singleValueMetric(
                                             "... the guest's clock is behind",
                                             "ms",
                                             clockLag.toMillis()))));
@@ -105,7 +105,7 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasu
         OptionalDouble of(Sample sample);
     }
 
-    static Metric singleValue(String description, String unit, double value) {
+    static Metric singleValueMetric(String description, String unit, double value) {
         return Metric.of(description, unit, List.of(value));
     }
 

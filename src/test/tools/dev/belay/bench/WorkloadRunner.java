@@ -65,14 +65,14 @@ final class WorkloadRunner {
     /** Runs the plan. A failed step is reported and does not affect the other steps. */
     static WorkloadReport measure(Plan plan) {
         plan.progress().report("starting a lab and a Debian VM");
-        var guests = new ArrayList<DebianGuest>();
+        var guestHolder = new ArrayList<DebianGuest>();
         WorkloadRunner runner;
         try (var testbed =
                 LockstepTestbed.startWithCustomVm(lab -> {
-                    guests.add(DebianGuest.create(lab, RestartTestbed.VM_NAME, plan.progress()));
-                    return guests.getFirst().address();
+                    guestHolder.add(DebianGuest.create(lab, RestartTestbed.VM_NAME, plan.progress()));
+                    return guestHolder.getFirst().address();
                 })) {
-            runner = new WorkloadRunner(plan, testbed, guests.getFirst());
+            runner = new WorkloadRunner(plan, testbed, guestHolder.getFirst());
             runner.measureInCluster();
         }
         // Measure bare QEMU after the cluster has stopped, so that the nodes take no CPU time.
@@ -88,10 +88,10 @@ final class WorkloadRunner {
         var standaloneSamples = measureStandalone();
         testbed.enterLockstep();
         runStep("idle checkpoint pause", this::measureIdlePause);
-        for (var testCase : cases()) {
+        for (var benchmarkCase : cases()) {
             runStep(
-                    testCase.label(),
-                    () -> rows.add(measureInLockstep(testCase, standaloneSamples)));
+                    benchmarkCase.label(),
+                    () -> rows.add(measureInLockstep(benchmarkCase, standaloneSamples)));
         }
         runStep("guest clock", this::measureClockLag);
         if (plan.withPowerCut()) {
@@ -132,7 +132,7 @@ final class WorkloadRunner {
             var initialTotals = bareQemu.checkpointTotals();
             RestartTestbed.sleep(IDLE_TIME);
             otherMetrics.add(
-                    WorkloadReport.singleValue(
+                    WorkloadReport.singleValueMetric(
                             "bare QEMU: checkpoint pause of an idle guest",
                             "ms",
                             bareQemu.checkpointTotals().minus(initialTotals).averagePauseMillis()));
@@ -154,7 +154,7 @@ final class WorkloadRunner {
                                 bareGuest, row.workload(), 1, plan.measurementTime());
                 var _ = bareQemu.checkpointTotals();
                 otherMetrics.add(
-                        WorkloadReport.singleValue(
+                        WorkloadReport.singleValueMetric(
                                 "... in bare QEMU",
                                 "x",
                                 slowdown(
@@ -201,17 +201,17 @@ final class WorkloadRunner {
     private Map<Case, Sample> measureStandalone() {
         plan.progress().report("--- at level RESTART");
         var samples = new HashMap<Case, Sample>();
-        for (var testCase : cases()) {
-            plan.progress().report(testCase.label());
+        for (var benchmarkCase : cases()) {
+            plan.progress().report(benchmarkCase.label());
             runStep(
-                    testCase.label(),
+                    benchmarkCase.label(),
                     () ->
                             samples.put(
-                                    testCase,
+                                    benchmarkCase,
                                     ConcurrentClients.measure(
                                             guest,
-                                            testCase.workload(),
-                                            testCase.clientCount(),
+                                            benchmarkCase.workload(),
+                                            benchmarkCase.clientCount(),
                                             plan.measurementTime())));
         }
         return samples;
@@ -232,19 +232,19 @@ final class WorkloadRunner {
                         PAUSE_TARGET_MILLIS));
     }
 
-    private Row measureInLockstep(Case testCase, Map<Case, Sample> standaloneSamples)
+    private Row measureInLockstep(Case benchmarkCase, Map<Case, Sample> standaloneSamples)
             throws IOException {
         testbed.awaitLockstep();
         var initialTotals = CheckpointTotals.read(testbed);
         var sample =
                 ConcurrentClients.measure(
-                        guest, testCase.workload(), testCase.clientCount(), plan.measurementTime());
+                        guest, benchmarkCase.workload(), benchmarkCase.clientCount(), plan.measurementTime());
         var checkpoints = CheckpointTotals.readSince(initialTotals, testbed);
         var row =
                 new Row(
-                        testCase.workload(),
-                        testCase.clientCount(),
-                        Optional.ofNullable(standaloneSamples.get(testCase)),
+                        benchmarkCase.workload(),
+                        benchmarkCase.clientCount(),
+                        Optional.ofNullable(standaloneSamples.get(benchmarkCase)),
                         sample,
                         checkpoints,
                         clockLag());
@@ -302,7 +302,7 @@ final class WorkloadRunner {
 
     private static Metric longestWaitMetric(
             String service, PersistentClients.Statistics statistics) {
-        return WorkloadReport.singleValue(
+        return WorkloadReport.singleValueMetric(
                 "power cut: longest wait, " + service, "ms", statistics.longestWait().toMillis());
     }
 

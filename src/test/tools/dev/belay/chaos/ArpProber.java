@@ -95,8 +95,8 @@ final class ArpProber implements AutoCloseable {
      */
     private void run() {
         try (var socket = new PacketSocket(interfaceIndex, PROBE_INTERVAL.dividedBy(4))) {
-            for (long id = 1; !closed; id++) {
-                sendProbe(socket, id);
+            for (long sequenceNumber = 1; !closed; sequenceNumber++) {
+                sendProbe(socket, sequenceNumber);
                 long nextProbeAt = System.nanoTime() + PROBE_INTERVAL.toNanos();
                 while (System.nanoTime() < nextProbeAt) {
                     socket.receive().ifPresent(this::recordReply);
@@ -107,8 +107,8 @@ final class ArpProber implements AutoCloseable {
         }
     }
 
-    private void sendProbe(PacketSocket socket, long id) throws IOException {
-        recorder.record("net", "who-has", "vm", guest.name(), "id", id);
+    private void sendProbe(PacketSocket socket, long sequenceNumber) throws IOException {
+        recorder.record("net", "who-has", "vm", guest.name(), "id", sequenceNumber);
         socket.send(
                 ByteBuffer.allocate(FRAME_BYTES)
                         .put(BROADCAST_MAC)
@@ -119,15 +119,15 @@ final class ArpProber implements AutoCloseable {
                         .put((byte) 6)
                         .put((byte) 4)
                         .putShort(ARP_REQUEST)
-                        .put(macForProbe(id))
+                        .put(macForProbe(sequenceNumber))
                         .put(new byte[4])
                         .put(new byte[6])
                         .put(guestIp)
                         .array());
     }
 
-    private static byte[] macForProbe(long id) {
-        return new byte[] {0x02, (byte) 0xbe, 0x1a, (byte) (id >> 16), (byte) (id >> 8), (byte) id};
+    private static byte[] macForProbe(long sequenceNumber) {
+        return new byte[] {0x02, (byte) 0xbe, 0x1a, (byte) (sequenceNumber >> 16), (byte) (sequenceNumber >> 8), (byte) sequenceNumber};
     }
 
     private void recordReply(byte[] frame) {
@@ -136,9 +136,9 @@ final class ArpProber implements AutoCloseable {
                 || !Arrays.equals(frame, 28, 32, guestIp, 0, 4)) {
             return;
         }
-        long id = ByteBuffer.wrap(frame).getInt(2) & 0xFFFFFF;
-        if (Arrays.equals(frame, 0, 6, macForProbe(id), 0, 6)) {
-            recorder.record("net", "is-at", "vm", guest.name(), "id", id);
+        long sequenceNumber = ByteBuffer.wrap(frame).getInt(2) & 0xFFFFFF;
+        if (Arrays.equals(frame, 0, 6, macForProbe(sequenceNumber), 0, 6)) {
+            recorder.record("net", "is-at", "vm", guest.name(), "id", sequenceNumber);
         }
     }
 

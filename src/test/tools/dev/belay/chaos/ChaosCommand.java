@@ -100,7 +100,7 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "<fault>",
             split = ",",
             description = "Inject only these faults, named as in the history, such as power,join.")
-    private List<String> onlyFaults = List.of();
+    private List<String> selectedFaults = List.of();
 
     @Option(
             names = "--out",
@@ -180,8 +180,8 @@ public final class ChaosCommand implements Callable<Integer> {
         }
         if (stopRequested) {
             return RunPidFile.stopRun(outputDirectory)
-                    ? printAndGetExitCode("The run has stopped.")
-                    : printAndGetExitCode("No run is active in that directory.");
+                    ? printAndSucceed("The run has stopped.")
+                    : printAndSucceed("No run is active in that directory.");
         }
         validateOptions();
         long actualSeed = seed.orElseGet(() -> System.nanoTime() % 1_000_000);
@@ -189,7 +189,7 @@ public final class ChaosCommand implements Callable<Integer> {
         progress.report("seed " + actualSeed);
         var plan =
                 new ChaosRun.Plan(
-                        actualSeed, Duration.ofMinutes(minutes), outputDirectory, onlyFaults);
+                        actualSeed, Duration.ofMinutes(minutes), outputDirectory, selectedFaults);
         // Reject unknown fault names before the cluster is started.
         var _ = plan.selectFaults(List.of(FaultKind.values()));
         var run = new ChaosRun(plan, () -> openCluster(progress), progress);
@@ -267,7 +267,7 @@ public final class ChaosCommand implements Callable<Integer> {
         };
     }
 
-    private int printAndGetExitCode(String line) {
+    private int printAndSucceed(String line) {
         print(line);
         return 0;
     }

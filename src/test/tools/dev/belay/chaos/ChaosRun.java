@@ -27,13 +27,13 @@ final class ChaosRun {
      * The read timeout for a VM that reboots after a failure. Waiting longer would be useless,
      * because a rebooted guest never replies on its old connections.
      */
-    private static final Duration RESTART_READ_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration RESTART_LEVEL_READ_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * The read timeout for a lockstep VM, whose connections survive a failover. It is longer than
      * any such failover.
      */
-    private static final Duration LOCKSTEP_READ_TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration DEFAULT_READ_TIMEOUT = Duration.ofSeconds(60);
 
     /**
      * The parameters of a run.
@@ -214,7 +214,7 @@ final class ChaosRun {
 
         private void startClients(Guest guest) {
             var readTimeout =
-                    restartsOnFailover(guest) ? RESTART_READ_TIMEOUT : LOCKSTEP_READ_TIMEOUT;
+                    isAtRestartLevel(guest) ? RESTART_LEVEL_READ_TIMEOUT : DEFAULT_READ_TIMEOUT;
             for (var workload : Workload.values()) {
                 startClient(guest, workload, "outside", readTimeout);
             }
@@ -244,10 +244,10 @@ final class ChaosRun {
                             readTimeout,
                             // Reenter the namespace for every connection, because a power cut
                             // replaces the server's namespace.
-                            () -> location.equals("outside") || cluster.enterNetworkOf(location)));
+                            () -> location.equals("outside") || cluster.tryEnterNetworkOf(location)));
         }
 
-        private boolean restartsOnFailover(Guest guest) {
+        private boolean isAtRestartLevel(Guest guest) {
             return cluster.get("/api/v1/vms/" + guest.name())
                     .filter(vm -> vm.path("level").asText().equals("RESTART"))
                     .isPresent();

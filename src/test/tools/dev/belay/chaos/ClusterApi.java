@@ -48,7 +48,7 @@ public final class ClusterApi implements AutoCloseable {
         public ClusterApi connect() {
             boolean usesHttps =
                     nodeUris.stream().anyMatch(node -> "https".equals(node.getScheme()));
-            return execute(() -> {
+            return translateErrors(() -> {
                 var token = auth.token();
                 return of(
                         nodeUris,
@@ -76,18 +76,18 @@ public final class ClusterApi implements AutoCloseable {
 
     /** Returns the resource, or empty if it does not exist. */
     public Optional<JsonNode> get(String path) {
-        return execute(() -> client.getIfExists(path).map(ApiClient.Response::body));
+        return translateErrors(() -> client.getIfExists(path).map(ApiClient.Response::body));
     }
 
     public JsonNode post(String path) {
-        return execute(() -> client.sendWithoutBody("POST", path).body());
+        return translateErrors(() -> client.sendWithoutBody("POST", path).body());
     }
 
     public JsonNode post(String path, JsonNode body) {
-        return execute(() -> client.post(path, body).body());
+        return translateErrors(() -> client.post(path, body).body());
     }
 
-    private static <T> T execute(Request<T> request) {
+    private static <T> T translateErrors(Request<T> request) {
         try {
             return request.send();
         } catch (CliException e) {

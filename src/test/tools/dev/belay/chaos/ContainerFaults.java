@@ -35,14 +35,14 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
             }
             case SERVER_FROZEN -> {
                 docker.run("pause", container);
-                yield undoIfInState("Paused", container, () -> docker.run("unpause", container));
+                yield onlyIfInState("Paused", container, () -> docker.run("unpause", container));
             }
             default -> {
                 try {
-                    yield undoIfInState("Running", container, injectByScript(kind, vm, node));
+                    yield onlyIfInState("Running", container, injectByScript(kind, vm, node));
                 } catch (InjectionFailedException e) {
                     throw new InjectionFailedException(
-                            e, undoIfInState("Running", container, e.undoAction()));
+                            e, onlyIfInState("Running", container, e.undoAction()));
                 }
             }
         };
@@ -55,7 +55,7 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
                         () -> new LabException(kind.label() + " is not supported in containers"));
     }
 
-    private Action undoIfInState(String state, String container, Action undo) {
+    private Action onlyIfInState(String state, String container, Action undo) {
         return () -> {
             var output = docker.run("inspect", "--format", "{{.State." + state + "}}", container);
             if (output.strip().equals("true")) {

@@ -43,31 +43,31 @@ record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
         };
     }
 
-    private static Connection databaseConnection(DatabaseLines lines) {
+    private static Connection databaseConnection(DatabaseLines database) {
         return new Connection() {
             @Override
             public String request(String text) throws IOException {
-                return String.valueOf(lines.append(text));
+                return String.valueOf(database.append(text));
             }
 
             @Override
             public void close() throws IOException {
-                lines.close();
+                database.close();
             }
         };
     }
 
     @Override
     public long storedLineCount(String address) throws IOException {
-        try (var lines = new DatabaseLines(guest)) {
-            return lines.lastLineNumber();
+        try (var database = new DatabaseLines(guest)) {
+            return database.lastLineNumber();
         }
     }
 
     @Override
     public void readLines(String address, LineConsumer consumer) throws IOException {
-        try (var lines = new DatabaseLines(guest)) {
-            lines.read(consumer::accept);
+        try (var database = new DatabaseLines(guest)) {
+            database.read(consumer::accept);
         }
     }
 

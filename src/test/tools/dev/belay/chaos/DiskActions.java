@@ -60,7 +60,7 @@ final class DiskActions {
      * @return an action that records the end of the revert, or throws if the revert may still be in
      *     progress
      */
-    TargetCluster.Action revert(String vm) {
+    TargetCluster.Action snapshotAndRevert(String vm) {
         if (!revertingVms.add(vm)) {
             throw new LabException(vm + " is already being reverted");
         }

@@ -45,7 +45,7 @@ final class DiskReader {
             try {
                 restartAndReadDisks(excludedServer);
             } finally {
-                undoWithRetries("evacuation of " + excludedServer, restoreServer);
+                cleanUpWithRetries("evacuation of " + excludedServer, restoreServer);
             }
             await(
                     "all VMs to be protected",
@@ -66,7 +66,7 @@ final class DiskReader {
             postWithRetries(vmPath + "/stop?kill=true");
             await(guest.name() + " to stop", () -> fieldEquals(vmPath, "state", "Stopped"));
         } finally {
-            undoWithRetries(vmPath + "/start", () -> cluster.post(vmPath + "/start"));
+            cleanUpWithRetries(vmPath + "/start", () -> cluster.post(vmPath + "/start"));
         }
     }
 
@@ -77,11 +77,11 @@ final class DiskReader {
         await(
                 "the disk of " + guest.name(),
                 guest.protocol().bootTimeout(),
-                () -> tryRead(guest, server));
+                () -> tryRecordLines(guest, server));
     }
 
-    private void undoWithRetries(String description, TargetCluster.Action undo) {
-        if (!StoppableWaiter.retryIgnoringStop(TIMEOUT, undo)) {
+    private void cleanUpWithRetries(String description, TargetCluster.Action cleanup) {
+        if (!StoppableWaiter.retryEvenIfRunStopped(TIMEOUT, cleanup)) {
             progress.report("NOT REPAIRED: " + description);
         }
     }
@@ -146,7 +146,7 @@ final class DiskReader {
      * Copies the disk's lines into the history. The entry "file" marks their start, and the entry
      * "whole" marks a completed read.
      */
-    private boolean tryRead(Guest guest, String server) {
+    private boolean tryRecordLines(Guest guest, String server) {
         var vm = guest.name();
         try {
             var _ =

@@ -247,7 +247,7 @@ final class DockerCluster implements TargetCluster {
     }
 
     @Override
-    public boolean enterNetworkOf(String server) {
+    public boolean tryEnterNetworkOf(String server) {
         try {
             var process =
                     initProcesses.compute(

@@ -40,7 +40,7 @@ record DockerCompose(List<String> commandPrefix) {
     private boolean isAvailable() {
         try {
             // Compose version 1 cannot read the compose file.
-            return !runWithoutProject(List.of("version", "--short")).startsWith("1.");
+            return !execute(List.of("version", "--short")).startsWith("1.");
         } catch (LabException e) {
             return false;
         }
@@ -52,10 +52,10 @@ record DockerCompose(List<String> commandPrefix) {
         var allArgs =
                 new ArrayList<>(List.of("--project-name", "belay-chaos", "--file", COMPOSE_FILE));
         allArgs.addAll(List.of(args));
-        runWithoutProject(allArgs);
+        execute(allArgs);
     }
 
-    private String runWithoutProject(List<String> args) {
+    private String execute(List<String> args) {
         var command = new ArrayList<>(commandPrefix);
         command.addAll(args);
         return RemoteShell.runLocally(command, "", TIMEOUT);

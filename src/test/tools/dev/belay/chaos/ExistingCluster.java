@@ -212,7 +212,7 @@ final class ExistingCluster implements TargetCluster {
     }
 
     @Override
-    public boolean enterNetworkOf(String server) {
+    public boolean tryEnterNetworkOf(String server) {
         return false;
     }
 

@@ -143,20 +143,20 @@ final class FailureTimeline {
     /** Adds a node's log. A line without a timestamp gets the timestamp of the previous line. */
     private void addNodeLog(Path log) throws IOException {
         var node = log.getFileName().toString().replace(LOG_SUFFIX, "");
-        var at = startTime;
+        var latestTime = startTime;
         try (var lines = Files.lines(log)) {
             for (var line : (Iterable<String>) lines::iterator) {
                 if (line.startsWith(STACK_FRAME_PREFIX)) {
                     continue;
                 }
                 var tokens = line.split(" ", 2);
-                var time = parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
-                at = time.orElse(at);
+                var lineTime = parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
+                latestTime = lineTime.orElse(latestTime);
                 entries.add(
                         new Entry(
-                                at,
+                                latestTime,
                                 node,
-                                time.isPresent() && tokens.length > 1 ? tokens[1].strip() : line));
+                                lineTime.isPresent() && tokens.length > 1 ? tokens[1].strip() : line));
             }
         }
     }

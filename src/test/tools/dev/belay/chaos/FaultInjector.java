@@ -96,7 +96,7 @@ final class FaultInjector {
             case GROW_DISK ->
                     InjectionFailedException.attemptWithUndo(
                             () -> diskActions.orElseThrow().growDisk(vm), () -> {});
-            case REVERT -> diskActions.orElseThrow().revert(vm);
+            case REVERT -> diskActions.orElseThrow().snapshotAndRevert(vm);
             case MAINTENANCE -> cluster.enterMaintenance(node);
             default -> cluster.inject(kind, vm, node);
         };

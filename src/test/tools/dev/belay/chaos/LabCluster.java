@@ -271,7 +271,7 @@ final class LabCluster implements TargetCluster {
     private Action applyFault(FaultKind kind, String vm, String node) {
         return switch (kind) {
             case QEMU_KILLED -> {
-                lab.qemus(vm).stream()
+                lab.qemuProcesses(vm).stream()
                         .filter(qemu -> qemu.node().equals(node))
                         .flatMap(qemu -> ProcessHandle.of(qemu.pid()).stream())
                         .forEach(ProcessHandle::destroyForcibly);
@@ -398,7 +398,7 @@ final class LabCluster implements TargetCluster {
     }
 
     @Override
-    public boolean enterNetworkOf(String server) {
+    public boolean tryEnterNetworkOf(String server) {
         return lab.nodes().contains(server) && NetworkNamespace.enter(lab.namespace(server));
     }
 

@@ -61,11 +61,11 @@ final class RoundRunner {
     boolean run(Round round) {
         var roundStartNanos = System.nanoTime();
         var threads = new ArrayList<Thread>();
-        for (var step : round.faults()) {
+        for (var fault : round.faults()) {
             threads.add(
                     Thread.ofPlatform()
-                            .name(step.kind().label())
-                            .start(() -> runStep(step, roundStartNanos)));
+                            .name(fault.kind().label())
+                            .start(() -> injectAndUndo(fault, roundStartNanos)));
         }
         threads.forEach(RoundRunner::join);
         return awaitRecovery();
@@ -85,10 +85,10 @@ final class RoundRunner {
      * Injects one fault and undoes it. The history records "begin", then "on" (injected) or
      * "refused", and finally "off" (undone) or "stuck".
      */
-    private void runStep(ScheduledFault step, long roundStartNanos) {
-        var vm = vms.get(step.vmIndex());
-        waiter.sleep(step.delay().minusNanos(System.nanoTime() - roundStartNanos));
-        waiter.await(TRIGGER_TIMEOUT, () -> isTriggered(step.trigger(), vm));
+    private void injectAndUndo(ScheduledFault fault, long roundStartNanos) {
+        var vm = vms.get(fault.vmIndex());
+        waiter.sleep(fault.delay().minusNanos(System.nanoTime() - roundStartNanos));
+        waiter.await(TRIGGER_TIMEOUT, () -> isTriggered(fault.trigger(), vm));
         if (waiter.isStopped()) {
             return;
         }
@@ -96,11 +96,11 @@ final class RoundRunner {
         var node = "";
         TargetCluster.Action undo = () -> {};
         try {
-            node = awaitNodeWithRole(step.role(), vm);
-            recordBegin(faultId, step, vm, node);
-            undo = injector.inject(step.kind(), vm, node);
+            node = awaitNodeWithRole(fault.role(), vm);
+            recordBegin(faultId, fault, vm, node);
+            undo = injector.inject(fault.kind(), vm, node);
             recorder.record("chaos", "on", "id", faultId);
-            waiter.sleep(step.duration());
+            waiter.sleep(fault.duration());
         } catch (InjectionFailedException e) {
             // The cluster may legitimately reject a request.
             undo = e.undoAction();
@@ -140,23 +140,23 @@ final class RoundRunner {
      * name goes into the field "vm" if the fault targets the guest, and into the field "about"
      * otherwise.
      */
-    private void recordBegin(long faultId, ScheduledFault step, String vm, String node) {
-        progress.report("%s, %s (%s)".formatted(step.kind().label(), node, vm));
-        if (FaultSchedule.targetsGuest(step.kind())) {
+    private void recordBegin(long faultId, ScheduledFault fault, String vm, String node) {
+        progress.report("%s, %s (%s)".formatted(fault.kind().label(), node, vm));
+        if (FaultSchedule.targetsGuest(fault.kind())) {
             recorder.record(
                     "chaos",
                     "begin",
                     "id",
                     faultId,
                     "kind",
-                    step.kind().label(),
+                    fault.kind().label(),
                     "on",
                     node,
                     "vm",
                     vm);
-        } else if (step.kind() == FaultKind.CPU_LOAD || step.kind() == FaultKind.ADD_SERVER) {
+        } else if (fault.kind() == FaultKind.CPU_LOAD || fault.kind() == FaultKind.ADD_SERVER) {
             recorder.record(
-                    "chaos", "begin", "id", faultId, "kind", step.kind().label(), "about", vm);
+                    "chaos", "begin", "id", faultId, "kind", fault.kind().label(), "about", vm);
         } else {
             recorder.record(
                     "chaos",
@@ -164,18 +164,18 @@ final class RoundRunner {
                     "id",
                     faultId,
                     "kind",
-                    step.kind().label(),
+                    fault.kind().label(),
                     "on",
                     node,
                     "role",
-                    step.role().label(),
+                    fault.role().label(),
                     "about",
                     vm);
         }
     }
 
     private void undoFault(TargetCluster.Action undo, long faultId) {
-        var undone = StoppableWaiter.retryIgnoringStop(RECOVERY_TIMEOUT, undo);
+        var undone = StoppableWaiter.retryEvenIfRunStopped(RECOVERY_TIMEOUT, undo);
         if (!undone) {
             progress.report("NOT REPAIRED: fault %d, see the history".formatted(faultId));
         }

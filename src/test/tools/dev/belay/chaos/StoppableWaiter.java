@@ -47,7 +47,7 @@ final class StoppableWaiter {
     }
 
     /** Retries an action until it succeeds, and returns false on timeout. */
-    static boolean retryIgnoringStop(Duration timeout, TargetCluster.Action action) {
+    static boolean retryEvenIfRunStopped(Duration timeout, TargetCluster.Action action) {
         return awaitEvenIfRunStopped(
                 timeout,
                 () -> {

@@ -115,7 +115,7 @@ interface TargetCluster extends AutoCloseable {
      *
      * @return false if the namespace is currently unavailable
      */
-    boolean enterNetworkOf(String server);
+    boolean tryEnterNetworkOf(String server);
 
     void saveLogs(Path directory) throws IOException;
 

@@ -85,11 +85,11 @@ final class TestGuestProtocol implements GuestProtocol {
     public void readLines(String address, LineConsumer consumer) throws IOException {
         try (var diskService = connect(address, Workload.WRITE_TO_DISK, DISK_READ_TIMEOUT)) {
             for (long lineNumber = 1; ; ) {
-                var lines = diskService.request("@" + lineNumber);
-                if (lines.isEmpty()) {
+                var batch = diskService.request("@" + lineNumber);
+                if (batch.isEmpty()) {
                     return;
                 }
-                for (var line : Arrays.asList(lines.split("\t"))) {
+                for (var line : Arrays.asList(batch.split("\t"))) {
                     if (!consumer.accept(lineNumber, line)) {
                         return;
                     }

@@ -15,7 +15,7 @@ final class VmStatusPoller implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
     /** A VM's reported status, and when it was first seen. */
-    record Status(String state, String protection, long sinceNanos) {
+    record Status(String state, String protection, long firstSeenNanos) {
         boolean isProtected() {
             return protection.equals("PROTECTED");
         }
@@ -102,7 +102,7 @@ final class VmStatusPoller implements AutoCloseable {
                 .allMatch(status ->
                         status != null
                                 && status.isProtected()
-                                && status.sinceNanos() < cutoffNanos);
+                                && status.firstSeenNanos() < cutoffNanos);
     }
 
     @Override

@@ -25,7 +25,7 @@ final class BreadthFirstSearch {
             int depth,
             long stateCount,
             long stepCount,
-            boolean complete,
+            boolean reachedMaxDepth,
             Optional<RandomWalk.Violation> violation) {}
 
     private record PathNode(@Nullable PathNode parent, Step step) {}
@@ -59,17 +59,17 @@ final class BreadthFirstSearch {
         this.progress = progress;
     }
 
-    Result run(WorldConfig config, int maxFaults) {
-        return run(config, InitialState.RUNNING, maxFaults);
+    Result run(WorldConfig config, int maxFaultsPerPath) {
+        return run(config, InitialState.RUNNING, maxFaultsPerPath);
     }
 
     /** Runs the search, with the given maximum number of faults on each path. */
-    Result run(WorldConfig config, InitialState initialState, int maxFaults) {
+    Result run(WorldConfig config, InitialState initialState, int maxFaultsPerPath) {
         var world = new World(config, false);
         var stepper = new Stepper(world, setupSteps);
         initialState.setUp(world, stepper);
         stepper.take(Step.of(Verb.LIMIT_MESSAGES, config.maxMessagesInFlight()));
-        world.faultBudget = maxFaults;
+        world.faultBudget = maxFaultsPerPath;
         List<FrontierEntry> frontier = List.of(new FrontierEntry(world, null));
         visited.add(stateKey(world));
         for (int depth = 1; depth <= maxDepth; depth++) {

@@ -95,7 +95,7 @@ final class DiskCopyModel {
 
     /** Prepares a copy for booting, and returns false if it is incomplete or missing. */
     boolean tryPrepareBoot(int server, int vm, DiskHistory history, boolean mergeOverlays) {
-        if (history.hasRun() && copies[server][vm] == null) {
+        if (history.hasVmRun() && copies[server][vm] == null) {
             return false;
         }
         var copy = copyOn(server, vm);
@@ -249,11 +249,11 @@ final class DiskCopyModel {
     /** Returns a key for comparing states of this model. */
     List<Object> stateKey() {
         var parts = new ArrayList<Object>();
-        for (var serverRow : copies) {
-            parts.addAll(Arrays.asList(serverRow));
+        for (var entriesOfServer : copies) {
+            parts.addAll(Arrays.asList(entriesOfServer));
         }
-        for (var serverRow : syncedEpochs) {
-            parts.addAll(Arrays.asList(serverRow));
+        for (var entriesOfServer : syncedEpochs) {
+            parts.addAll(Arrays.asList(entriesOfServer));
         }
         for (boolean acknowledged : hasAcknowledgedWrites) {
             parts.add(acknowledged);

@@ -46,7 +46,7 @@ final class EnabledPairSteps {
      * Returns the faults. A {@code CHECK_REPLICATION} step reports a spurious connection failure if
      * the step's third argument is 1.
      */
-    static List<Step> faults(World world) {
+    static List<Step> faultSteps(World world) {
         var steps = new ArrayList<Step>();
         for (var server : world.servers) {
             for (int other = server.index + 1; other < world.servers.length; other++) {

@@ -269,7 +269,7 @@ final class EnabledSteps {
             add(Verb.DISARM);
         }
         if (world.config.hasPairs()) {
-            steps.addAll(EnabledPairSteps.faults(world));
+            steps.addAll(EnabledPairSteps.faultSteps(world));
         }
         if (!world.config.isEnabled(Rule.RELIABLE_FENCE_AGENT)) {
             for (int call = 0; call < world.fenceAgentCalls.size(); call++) {
@@ -293,7 +293,7 @@ final class EnabledSteps {
             add(Verb.REPORT_MEMORY_HEALTH, serverIndex, Health.FAILED.ordinal());
         }
         for (int workIndex = 0; workIndex < server.pendingWork.size(); workIndex++) {
-            if (!(server.pendingWork.get(workIndex) instanceof PendingWork.Notify)) {
+            if (!(server.pendingWork.get(workIndex) instanceof PendingWork.NotifyReplica)) {
                 add(Verb.COMPLETE_OPERATION, serverIndex, workIndex, 1);
             }
             if (server.pendingWork.get(workIndex).canFailPartially()) {

@@ -69,12 +69,12 @@ final class EntityRuntime {
             var context =
                     new VmDecisionContext(
                             world.wallTime(), world.nodeName(entity.node), world.view);
-            switch (VmStateMachine.decide(state, context, adjustFencingProof((VmInput) input))) {
+            switch (VmStateMachine.decide(state, context, overstateProofIfRuleDisabled((VmInput) input))) {
                 case Decision.Accepted<VmEvent, VmAction>(var events, var actions) ->
                         persistAndAct(entity, input, List.copyOf(events), actions, outcome);
                 case Decision.Ignored<VmEvent, VmAction> _ -> {}
                 case Decision.Rejected<VmEvent, VmAction>(_, var reason) ->
-                        world.trace(() -> world.name(entity.entityId) + ": rejected: " + reason);
+                        world.trace(() -> world.entityName(entity.entityId) + ": rejected: " + reason);
             }
         } else {
             var state = (ServerState) entity.state;
@@ -91,7 +91,7 @@ final class EntityRuntime {
      * If {@link Rule#NO_LEASE_PROOF_IN_LOCKSTEP} is disabled, treats mere lease expiry as a
      * confirmation that the server has terminated all its VMs.
      */
-    private VmInput adjustFencingProof(VmInput input) {
+    private VmInput overstateProofIfRuleDisabled(VmInput input) {
         return input instanceof VmInput.FenceProved(var server, var incarnation, var proof)
                         && !config.isEnabled(Rule.NO_LEASE_PROOF_IN_LOCKSTEP)
                 ? new VmInput.FenceProved(
@@ -137,7 +137,7 @@ final class EntityRuntime {
             stopEntity(entity, input, "the cluster log's response was lost");
             return;
         }
-        var before = entity.state;
+        var previousState = entity.state;
         for (var event : events) {
             entity.state =
                     entity.entityId.isVm()
@@ -153,9 +153,9 @@ final class EntityRuntime {
         world.trace(() ->
                 "%s: %s: %s"
                         .formatted(
-                                world.name(entity.entityId),
+                                world.entityName(entity.entityId),
                                 TraceFormat.describe(input),
-                                TraceFormat.describeTransition(before, entity.state)));
+                                TraceFormat.describeTransition(previousState, entity.state)));
         if (!actsBeforeCommit) {
             actions.forEach(action -> execute(entity, action));
         }
@@ -186,7 +186,7 @@ final class EntityRuntime {
             throw new InvariantViolationException(
                     "replay mismatch: %s is %s but the cluster log has %s"
                             .formatted(
-                                    world.name(entity.entityId),
+                                    world.entityName(entity.entityId),
                                     entity.state,
                                     world.journal.state(entity.entityId)));
         }
@@ -196,7 +196,7 @@ final class EntityRuntime {
         world.trace(() ->
                 "%s: %s: stops: %s"
                         .formatted(
-                                world.name(entity.entityId),
+                                world.entityName(entity.entityId),
                                 input instanceof String ? input : TraceFormat.describe(input),
                                 reason));
         world.entities.remove(entity);
@@ -218,7 +218,7 @@ final class EntityRuntime {
             world.trace(() ->
                     "%s: comes up on %s in %s"
                             .formatted(
-                                    world.name(entityId),
+                                    world.entityName(entityId),
                                     world.nodeName(node),
                                     TraceFormat.describeState(entity.state)));
         }
@@ -435,7 +435,7 @@ final class EntityRuntime {
                     startTimer(
                             entity,
                             action,
-                            new VmInput.HandOver(primary, secondary, userRequested),
+                            new VmInput.SwitchoverReady(primary, secondary, userRequested),
                             timeout);
             case VmAction.ScheduleDeadlineExtensionExpiry(var peer) ->
                     entity.startTimer(
@@ -525,7 +525,7 @@ final class EntityRuntime {
             if (isDiskFailure) {
                 new PairModel(world, server).onDiskFailure(qemu);
             }
-            server.pendingWork.add(new PendingWork.Notify(problemInput(qemu, isDiskFailure)));
+            server.pendingWork.add(new PendingWork.NotifyReplica(problemInput(qemu, isDiskFailure)));
         }
     }
 
@@ -534,7 +534,7 @@ final class EntityRuntime {
         if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN) {
             var replicaId = qemu.replicaId();
             server.pendingWork.add(
-                    new PendingWork.Notify(
+                    new PendingWork.NotifyReplica(
                             new ReplicaInput.ProblemDetected(
                                     replicaId, new VmInput.LockstepGuestPoweredOff(replicaId))));
         }

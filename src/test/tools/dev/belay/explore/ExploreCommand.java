@@ -156,7 +156,7 @@ public final class ExploreCommand implements Callable<Integer> {
 
     @CommandLine.Spec private CommandLine.Model.CommandSpec spec;
 
-    private long lastReportNanos;
+    private long lastProgressNanos;
 
     @Override
     public Integer call() {
@@ -234,8 +234,8 @@ public final class ExploreCommand implements Callable<Integer> {
         if (level == ProtectionLevel.RESTART && !mirrored) {
             return searchExhaustively(InitialState.RUNNING);
         }
-        var startStates = initialStates.isEmpty() ? InitialState.PAIR_STATES : initialStates;
-        return startStates.stream().allMatch(this::searchExhaustively);
+        var statesToSearch = initialStates.isEmpty() ? InitialState.PAIR_STATES : initialStates;
+        return statesToSearch.stream().allMatch(this::searchExhaustively);
     }
 
     private boolean searchExhaustively(InitialState initialState) {
@@ -252,7 +252,7 @@ public final class ExploreCommand implements Callable<Integer> {
                                 result.stateCount(),
                                 result.stepCount(),
                                 perSecond(result.stateCount(), startNanos),
-                                result.complete() || result.violation().isPresent()
+                                result.reachedMaxDepth() || result.violation().isPresent()
                                         ? ""
                                         : ", stopped at the --states limit"));
         result.violation()
@@ -289,8 +289,8 @@ public final class ExploreCommand implements Callable<Integer> {
             }
             runCount++;
             long now = System.nanoTime();
-            if (now - lastReportNanos > 2_000_000_000L) {
-                lastReportNanos = now;
+            if (now - lastProgressNanos > 2_000_000_000L) {
+                lastProgressNanos = now;
                 print(
                         "random: %,d runs, %,d of %,d steps, %,d steps per second"
                                 .formatted(

@@ -41,7 +41,7 @@ final class FairScheduler {
 
     private final World world;
     private final Stepper stepper;
-    FenceAgentBehavior agentBehavior = FenceAgentBehavior.FAILS;
+    FenceAgentBehavior fenceAgentBehavior = FenceAgentBehavior.FAILS;
 
     /** How long a server must be unreachable before the failure is detected. */
     int detectionTicks = 3;
@@ -64,7 +64,7 @@ final class FairScheduler {
         }
         for (int node = 0; node < world.jvmStates.length; node++) {
             if (node > 0) {
-                if (isShuttingDown(world.servers[node - 1])) {
+                if (hasBegunShutdown(world.servers[node - 1])) {
                     takeStep(Verb.POWER_OFF, node - 1);
                 }
                 takeStep(Verb.POWER_ON, node - 1);
@@ -98,7 +98,7 @@ final class FairScheduler {
      * Returns whether the server has begun or completed a graceful shutdown. Such a server needs a
      * reboot to rejoin.
      */
-    static boolean isShuttingDown(ServerModel server) {
+    static boolean hasBegunShutdown(ServerModel server) {
         return server.incarnationState instanceof IncarnationState.Leaving
                 || server.incarnationState instanceof IncarnationState.FinalCleanup
                 || server.incarnationState instanceof IncarnationState.Left;
@@ -110,7 +110,7 @@ final class FairScheduler {
     }
 
     /** Starts all nodes, and creates and starts every VM. */
-    void startCluster() {
+    void startNodesAndVms() {
         repairAllFaults();
         for (int round = 0; round < 4; round++) {
             runRound();
@@ -119,13 +119,13 @@ final class FairScheduler {
             takeStep(Verb.REQUEST, vm, VmRequestKind.CREATE.ordinal());
         }
         for (int round = 0;
-                round < 4 || (round < MAX_STARTUP_ROUNDS && !areAllReplicated());
+                round < 4 || (round < MAX_STARTUP_ROUNDS && !areAllVmsReplicated());
                 round++) {
             runRound();
         }
     }
 
-    private boolean areAllReplicated() {
+    private boolean areAllVmsReplicated() {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
             if (!Invariants.isReplicated(world.journal.vmState(vm))) {
                 return false;
@@ -245,11 +245,11 @@ final class FairScheduler {
     }
 
     private void completeFenceAgentCalls() {
-        if (agentBehavior == FenceAgentBehavior.HANGS) {
+        if (fenceAgentBehavior == FenceAgentBehavior.HANGS) {
             return;
         }
         int outcome =
-                switch (agentBehavior) {
+                switch (fenceAgentBehavior) {
                     case WORKS -> 0;
                     case FAILS, HANGS -> 1;
                     case LIES -> 2;

@@ -183,16 +183,16 @@ final class HypervisorModel {
                 server.pendingWork.clear();
                 server.onIncarnationInput(world, new IncarnationInput.CleanupCompleted());
             }
-            case PendingWork.Notify(var input) -> server.onReplicaInput(world, input);
+            case PendingWork.NotifyReplica(var input) -> server.onReplicaInput(world, input);
             case PendingWork.PrepareSecondary prepare ->
                     new PairModel(world, server).prepareSecondary(prepare, outcome);
-            case PendingWork.AwaitSync await ->
-                    new PairModel(world, server).reportSyncStatus(await, outcome);
+            case PendingWork.AwaitSync awaitSync ->
+                    new PairModel(world, server).reportSyncStatus(awaitSync, outcome);
             case PendingWork.Sync sync -> new PairModel(world, server).advanceSync(sync, outcome);
             case PendingWork.GoSolo goSolo -> new PairModel(world, server).goSolo(goSolo, outcome);
             case PendingWork.BorrowDisks borrowDisks ->
                     new PairModel(world, server).borrowMirrorDisks(borrowDisks, outcome);
-            case PendingWork.UndoSync undo -> new PairModel(world, server).undoSync(undo, outcome);
+            case PendingWork.UndoSync undoSync -> new PairModel(world, server).undoSync(undoSync, outcome);
         }
     }
 
@@ -272,7 +272,7 @@ final class HypervisorModel {
                 reportStartFailure(world, replicaId, "its disk is locked", true);
                 return;
             }
-            if (!prepareDisk(world, replicaId, history)) {
+            if (!tryPrepareDisk(world, replicaId, history)) {
                 reportStartFailure(
                         world, replicaId, "its disk copy is incomplete or missing", true);
                 return;
@@ -300,7 +300,7 @@ final class HypervisorModel {
     /**
      * Prepares the local disk copy for booting. Returns false if the copy is incomplete or missing.
      */
-    private boolean prepareDisk(World world, ReplicaId replicaId, DiskHistory history) {
+    private boolean tryPrepareDisk(World world, ReplicaId replicaId, DiskHistory history) {
         if (!server.config.hasPairs()) {
             return true;
         }

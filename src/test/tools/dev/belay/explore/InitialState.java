@@ -64,7 +64,7 @@ enum InitialState {
         if (this == ABOUT_TO_SYNC) {
             scheduler.stepFilter = _ -> !(world.journal.vmState(0) instanceof VmState.Syncing);
         }
-        scheduler.startCluster();
+        scheduler.startNodesAndVms();
         if (this == MIGRATING) {
             beginMigration(world, scheduler);
         }

@@ -44,7 +44,7 @@ final class JournalModel {
      * For each VM, the servers whose stale disk copies wrongly count as up to date. This is empty
      * unless a {@link Rule} is disabled.
      */
-    private final List<Set<ServerName>> unnoticedStaleServers;
+    private final List<Set<ServerName>> serversWronglyUpToDate;
 
     /** If not null, this set collects every state transition. */
     @Nullable Set<String> transitions;
@@ -63,7 +63,7 @@ final class JournalModel {
         Arrays.fill(suspectIncarnations, Incarnation.NONE);
         Arrays.fill(latestIncarnations, Incarnation.NONE);
         Arrays.fill(fencedIncarnations, Incarnation.NONE);
-        unnoticedStaleServers = new ArrayList<>(Collections.nCopies(vms.length, Set.of()));
+        serversWronglyUpToDate = new ArrayList<>(Collections.nCopies(vms.length, Set.of()));
     }
 
     private JournalModel(JournalModel other) {
@@ -75,7 +75,7 @@ final class JournalModel {
         latestIncarnations = other.latestIncarnations.clone();
         fencedIncarnations = other.fencedIncarnations.clone();
         suspectIncarnations = other.suspectIncarnations.clone();
-        unnoticedStaleServers = new ArrayList<>(other.unnoticedStaleServers);
+        serversWronglyUpToDate = new ArrayList<>(other.serversWronglyUpToDate);
     }
 
     JournalModel copy() {
@@ -95,7 +95,7 @@ final class JournalModel {
      * Rule#MARK_LOSER_DISK_OUTDATED} is disabled, some stale disk copies are marked as up to date.
      */
     VmState stateSeenByEntity(int vmIndex, VmState state) {
-        var staleServers = unnoticedStaleServers.get(vmIndex);
+        var staleServers = serversWronglyUpToDate.get(vmIndex);
         return staleServers.isEmpty() || !(state instanceof VmState.Present present)
                 ? state
                 : EntityStateKeys.withExtraUpToDateServers(present, staleServers);
@@ -108,15 +108,15 @@ final class JournalModel {
                         : Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART;
         if (!(vms[vmIndex] instanceof VmState.Present newState)
                 || !(before instanceof VmState.Present oldState)) {
-            unnoticedStaleServers.set(vmIndex, Set.of());
+            serversWronglyUpToDate.set(vmIndex, Set.of());
         } else if (event instanceof VmEvent.LockstepReached
                 || event instanceof VmEvent.MirrorReached) {
-            unnoticedStaleServers.set(vmIndex, Set.of());
+            serversWronglyUpToDate.set(vmIndex, Set.of());
         } else if (!config.isEnabled(rule)) {
             var staleServers = new HashSet<>(oldState.vm().upToDateServers());
             staleServers.removeAll(newState.vm().upToDateServers());
-            staleServers.addAll(unnoticedStaleServers.get(vmIndex));
-            unnoticedStaleServers.set(vmIndex, Set.copyOf(staleServers));
+            staleServers.addAll(serversWronglyUpToDate.get(vmIndex));
+            serversWronglyUpToDate.set(vmIndex, Set.copyOf(staleServers));
         }
     }
 
@@ -282,7 +282,7 @@ final class JournalModel {
             key[k++] = fencedIncarnations[i];
         }
         if (config.hasPairs()) {
-            return List.of(Arrays.asList(key), List.copyOf(unnoticedStaleServers));
+            return List.of(Arrays.asList(key), List.copyOf(serversWronglyUpToDate));
         }
         return Arrays.asList(key);
     }

@@ -25,45 +25,45 @@ final class NodeSteps {
      * partitions.
      */
     boolean applyNodeStep(Step step) {
-        int node = step.a();
+        int targetIndex = step.a();
         return switch (step.verb()) {
             case CRASH ->
-                    world.jvmStates[node] != JvmState.DOWN && world.hasPower(node) && crash(node);
+                    world.jvmStates[targetIndex] != JvmState.DOWN && world.hasPower(targetIndex) && crash(targetIndex);
             case START ->
-                    world.jvmStates[node] == JvmState.DOWN && world.hasPower(node) && start(node);
-            case FREEZE -> changeJvmState(node, JvmState.UP, JvmState.PAUSED);
-            case THAW -> changeJvmState(node, JvmState.PAUSED, JvmState.UP);
-            case POWER_OFF -> world.servers[node].poweredOn && powerOff(world.servers[node]);
+                    world.jvmStates[targetIndex] == JvmState.DOWN && world.hasPower(targetIndex) && start(targetIndex);
+            case FREEZE -> changeJvmState(targetIndex, JvmState.UP, JvmState.PAUSED);
+            case THAW -> changeJvmState(targetIndex, JvmState.PAUSED, JvmState.UP);
+            case POWER_OFF -> world.servers[targetIndex].poweredOn && powerOff(world.servers[targetIndex]);
             case POWER_ON -> {
-                if (world.servers[node].poweredOn) {
+                if (world.servers[targetIndex].poweredOn) {
                     yield false;
                 }
-                world.servers[node].powerOn();
+                world.servers[targetIndex].powerOn();
                 yield true;
             }
             case DISCONNECT -> {
-                world.outboundCut[node] |= (step.b() & 1) != 0;
-                world.inboundCut[node] |= (step.b() & 2) != 0;
+                world.outboundCut[targetIndex] |= (step.b() & 1) != 0;
+                world.inboundCut[targetIndex] |= (step.b() & 2) != 0;
                 yield true;
             }
             case RECONNECT -> {
                 boolean wasCut =
-                        world.isDisconnected(node)
-                                || world.partitions[node] != World.MAIN_PARTITION;
-                world.partitions[node] = World.MAIN_PARTITION;
-                world.outboundCut[node] = false;
-                world.inboundCut[node] = false;
+                        world.isDisconnected(targetIndex)
+                                || world.partitions[targetIndex] != World.MAIN_PARTITION;
+                world.partitions[targetIndex] = World.MAIN_PARTITION;
+                world.outboundCut[targetIndex] = false;
+                world.inboundCut[targetIndex] = false;
                 yield wasCut;
             }
             case PARTITION -> {
-                int before = world.partitions[node];
-                world.partitions[node] =
+                int before = world.partitions[targetIndex];
+                world.partitions[targetIndex] =
                         step.b() == 1
                                 ? World.MAIN_PARTITION | World.ISOLATED_PARTITION
                                 : World.ISOLATED_PARTITION;
-                yield before != world.partitions[node];
+                yield before != world.partitions[targetIndex];
             }
-            case DRIFT_CLOCK -> driftClock(node, step.b());
+            case DRIFT_CLOCK -> driftClock(targetIndex, step.b());
             default -> throw new IllegalArgumentException(step.toString());
         };
     }

@@ -215,9 +215,9 @@ final class PairModel {
                     case MIRROR -> MIRROR_ADDRESS;
                     case MIGRATION -> MIGRATION_ADDRESS;
                 };
-        var existing = localServer.hypervisor.find(replicaId);
-        if (existing != null) {
-            repurposeMirror(existing, work);
+        var existingQemu = localServer.hypervisor.find(replicaId);
+        if (existingQemu != null) {
+            repurposeMirror(existingQemu, work);
             report(new ReplicaInput.SecondaryPrepared(replicaId, work.primary(), address));
         } else if (outcome == 1 || leaseExpiry <= localServer.clock(world)) {
             report(new ReplicaInput.StartFailed(replicaId, "it could not", true, true));
@@ -245,15 +245,15 @@ final class PairModel {
     }
 
     /** Turns a mirror into a migration target, or back. */
-    private void repurposeMirror(QemuModel existing, PendingWork.PrepareSecondary work) {
+    private void repurposeMirror(QemuModel existingQemu, PendingWork.PrepareSecondary work) {
         var primary = work.primary();
         if (work.purpose() == PairPurpose.MIGRATION
-                && existing.role().equals(new QemuRole.Mirror(primary))) {
-            updateQemu(existing.withRole(new QemuRole.MirrorAwaitingGuest(primary)));
+                && existingQemu.role().equals(new QemuRole.Mirror(primary))) {
+            updateQemu(existingQemu.withRole(new QemuRole.MirrorAwaitingGuest(primary)));
         } else if (work.purpose() == PairPurpose.MIRROR
-                && (existing.role().equals(new QemuRole.MirrorAwaitingGuest(primary))
-                        || existing.role().equals(new QemuRole.MigrationReceived(primary)))) {
-            updateQemu(existing.withRole(new QemuRole.Mirror(primary)));
+                && (existingQemu.role().equals(new QemuRole.MirrorAwaitingGuest(primary))
+                        || existingQemu.role().equals(new QemuRole.MigrationReceived(primary)))) {
+            updateQemu(existingQemu.withRole(new QemuRole.Mirror(primary)));
         }
     }
 
@@ -280,9 +280,9 @@ final class PairModel {
             }
         }
         localServer.pendingWork.remove(work);
-        var current = Objects.requireNonNull(localServer.hypervisor.find(work.replicaId()));
+        var updatedQemu = Objects.requireNonNull(localServer.hypervisor.find(work.replicaId()));
         report(
-                current.role() instanceof QemuRole.MigratedToDiskLender
+                updatedQemu.role() instanceof QemuRole.MigratedToDiskLender
                         ? new ReplicaInput.SyncCompleted(
                                 work.replicaId(), work.secondary(), List.of())
                         : new ReplicaInput.SyncFailed(
@@ -436,12 +436,12 @@ final class PairModel {
     /**
      * Reports a failed sync.
      *
-     * @param updated the replica's new state, or null to leave it unchanged
+     * @param updatedQemu the replica's new state, or null to leave it unchanged
      */
-    private void failSync(PendingWork.Sync work, @Nullable QemuModel updated, boolean rolledBack) {
+    private void failSync(PendingWork.Sync work, @Nullable QemuModel updatedQemu, boolean rolledBack) {
         localServer.pendingWork.remove(work);
-        if (updated != null) {
-            updateQemu(updated);
+        if (updatedQemu != null) {
+            updateQemu(updatedQemu);
         }
         report(
                 new ReplicaInput.SyncFailed(
@@ -509,7 +509,7 @@ final class PairModel {
                 pending instanceof PendingWork.Sync sync && sync.replicaId().equals(replicaId));
         var qemu = localServer.hypervisor.find(replicaId);
         if (qemu != null && !qemu.role().peer().filter(work.loser()::equals).isPresent()) {
-            completeSolo(work);
+            completeGoSolo(work);
             return;
         }
         int leaseExpiry = leaseExpiryForSolo(replicaId);
@@ -524,7 +524,7 @@ final class PairModel {
             report(new ReplicaInput.GoSoloFailed(replicaId, work.loser(), "it could not"));
             return;
         }
-        advanceSolo(work, qemu.extendedByLeaseGrant(leaseExpiry));
+        advanceGoSolo(work, qemu.extendedByLeaseGrant(leaseExpiry));
     }
 
     private int leaseExpiryForSolo(ReplicaId replicaId) {
@@ -533,12 +533,12 @@ final class PairModel {
                 : localServer.clock(world) + localServer.leaseTicks;
     }
 
-    private void advanceSolo(PendingWork.GoSolo work, QemuModel qemu) {
+    private void advanceGoSolo(PendingWork.GoSolo work, QemuModel qemu) {
         int vmIndex = world.config.vmIndex(work.replicaId().vm());
         if (qemu.role() instanceof QemuRole.TakingOver) {
             world.diskCopies.mergeOverlay(localServer.index, vmIndex);
             updateQemu(asStandalone(qemu));
-            completeSolo(work);
+            completeGoSolo(work);
             return;
         }
         checkNoAcknowledgedWriteLost(work.replicaId(), "goes on alone");
@@ -548,11 +548,11 @@ final class PairModel {
                     qemu.withRole(new QemuRole.TakingOver(work.loser())).withOutputBlocked(false));
         } else {
             updateQemu(asStandalone(qemu));
-            completeSolo(work);
+            completeGoSolo(work);
         }
     }
 
-    private void completeSolo(PendingWork.GoSolo work) {
+    private void completeGoSolo(PendingWork.GoSolo work) {
         localServer.pendingWork.remove(work);
         report(new ReplicaInput.WentSolo(work.replicaId(), work.loser(), List.of()));
     }

@@ -28,7 +28,7 @@ record PeerMonitor(
     static PeerMonitor of(ActivePair pair, int tick) {
         return new PeerMonitor(
                 pair,
-                pair.isPrimary()
+                pair.isLocalPrimary()
                         ? Optional.of(PeerSilenceDetector.startingAt(toDuration(tick)))
                         : Optional.empty(),
                 Optional.empty());
@@ -45,10 +45,10 @@ record PeerMonitor(
         return Duration.ofSeconds(tick);
     }
 
-    boolean sendsHeartbeatsTo(ActivePair other) {
+    boolean sendsHeartbeatsTo(ActivePair otherPair) {
         return detector.isPresent()
-                && pair.local().equals(other.peer())
-                && pair.peer().equals(other.local());
+                && pair.local().equals(otherPair.peer())
+                && pair.peer().equals(otherPair.local());
     }
 
     CheckResult check(int tick, boolean heartbeatReceived) {
@@ -88,14 +88,14 @@ record PeerMonitor(
                 pair,
                 detector.map(current ->
                         new PeerSilenceDetector(
-                                elapsed(tick, current.lastHeartbeatAt()),
-                                elapsed(tick, current.lastCheckAt()),
+                                cappedElapsed(tick, current.lastHeartbeatAt()),
+                                cappedElapsed(tick, current.lastCheckAt()),
                                 current.hasReportedSilence())),
                 extensionRequestedAt.map(
                         requestedAt -> Math.max(0, requestedAt + leaseTicks - tick)));
     }
 
-    private static Duration elapsed(int tick, Duration since) {
+    private static Duration cappedElapsed(int tick, Duration since) {
         return toDuration(
                 Math.min(WorldConfig.HEARTBEAT_TIMEOUT_TICKS + 1, tick - (int) since.toSeconds()));
     }

@@ -77,5 +77,5 @@ sealed interface PendingWork {
     record UndoSync(ReplicaId replicaId) implements PendingWork {}
 
     /** Delivers an input to the replica's state machine. */
-    record Notify(ReplicaInput input) implements PendingWork {}
+    record NotifyReplica(ReplicaInput input) implements PendingWork {}
 }

@@ -23,9 +23,9 @@ final class RandomWalk {
      * An invariant violation.
      *
      * @param steps all steps up to the violation
-     * @param afterRepair whether it occurred after the fault phase
+     * @param occurredAfterFaultPhase whether it occurred after the fault phase
      */
-    record Violation(String message, List<Step> steps, boolean afterRepair) {}
+    record Violation(String message, List<Step> steps, boolean occurredAfterFaultPhase) {}
 
     private final WorldConfig config;
     private final World world;
@@ -61,22 +61,22 @@ final class RandomWalk {
         return transitions;
     }
 
-    Optional<Violation> run(int stepCount) {
+    Optional<Violation> run(int faultPhaseSteps) {
         boolean afterRepair = false;
         var scheduler = new FairScheduler(world, stepper);
         try {
             if (random.nextInt(8) > 0) {
-                scheduler.startCluster();
+                scheduler.startNodesAndVms();
             }
             if (random.nextInt(4) == 0) {
-                for (int i = 0; i < stepCount; i++) {
+                for (int i = 0; i < faultPhaseSteps; i++) {
                     takeRandomStep();
                 }
             } else {
-                runDisturbedRounds(scheduler, stepCount);
+                runDisturbedRounds(scheduler, faultPhaseSteps);
             }
             scheduler.stepFilter = _ -> true;
-            scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.WORKS;
+            scheduler.fenceAgentBehavior = FairScheduler.FenceAgentBehavior.WORKS;
             afterRepair = true;
             scheduler.converge(scheduler::repairAllFaults);
             checkPermanentServerLoss(scheduler);
@@ -97,7 +97,7 @@ final class RandomWalk {
     /** Checks that all VMs recover when one server is powered off permanently. */
     private void checkPermanentServerLoss(FairScheduler scheduler) {
         int server = random.nextInt(serverCount());
-        scheduler.agentBehavior =
+        scheduler.fenceAgentBehavior =
                 FairScheduler.FenceAgentBehavior.values()[
                         random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
         scheduler.takeStep(Verb.POWER_OFF, server);
@@ -107,10 +107,10 @@ final class RandomWalk {
     /** Runs normal rounds, but randomly delays, duplicates, drops or fails their steps. */
     private void runDisturbedRounds(FairScheduler scheduler, int stepCount) {
         var deliveryTicks = new HashMap<Integer, Integer>();
-        scheduler.stepFilter = step -> disturbAndAllow(deliveryTicks, step);
+        scheduler.stepFilter = step -> injectStepsAndFilter(deliveryTicks, step);
         int targetStepCount = stepper.takenSteps.size() + stepCount;
         while (stepper.takenSteps.size() < targetStepCount) {
-            scheduler.agentBehavior =
+            scheduler.fenceAgentBehavior =
                     FairScheduler.FenceAgentBehavior.values()[
                             random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
             scheduler.runRound();
@@ -122,7 +122,7 @@ final class RandomWalk {
      * argument {@code a} is a message ID for DELIVER. For COMPLETE_OPERATION, {@code a} is a server
      * and {@code b} is the index of its pending operation.
      */
-    private boolean disturbAndAllow(Map<Integer, Integer> deliveryTicks, Step step) {
+    private boolean injectStepsAndFilter(Map<Integer, Integer> deliveryTicks, Step step) {
         int roll = random.nextInt(25 * faultRarity);
         if (roll == 0) {
             faultStep().ifPresent(stepper::take);
@@ -164,7 +164,7 @@ final class RandomWalk {
                 if (config.hasPairs() && pairSteps.shouldDelay(work)) {
                     yield false;
                 }
-                if (!(work instanceof PendingWork.Notify)
+                if (!(work instanceof PendingWork.NotifyReplica)
                         && random.nextInt(10 * faultRarity) == 0) {
                     int outcome = work.canFailPartially() && random.nextBoolean() ? 2 : 1;
                     stepper.take(Step.of(Verb.COMPLETE_OPERATION, step.a(), step.b(), outcome));
@@ -293,8 +293,8 @@ final class RandomWalk {
         int index = random.nextInt(server.pendingWork.size());
         int outcome = random.nextInt(6 * faultRarity) == 0 ? 1 + random.nextInt(2) : 0;
         var work = server.pendingWork.get(index);
-        if (work instanceof PendingWork.Notify || (outcome == 2 && !work.canFailPartially())) {
-            outcome = work instanceof PendingWork.Notify ? 0 : 1;
+        if (work instanceof PendingWork.NotifyReplica || (outcome == 2 && !work.canFailPartially())) {
+            outcome = work instanceof PendingWork.NotifyReplica ? 0 : 1;
         }
         return stepOf(Verb.COMPLETE_OPERATION, server.index, index, outcome);
     }
@@ -326,7 +326,7 @@ final class RandomWalk {
             case 2 -> stepOf(Verb.THAW, node);
             case 3 ->
                     stepOf(
-                            FairScheduler.isShuttingDown(world.servers[server])
+                            FairScheduler.hasBegunShutdown(world.servers[server])
                                     ? Verb.POWER_OFF
                                     : Verb.POWER_ON,
                             server);

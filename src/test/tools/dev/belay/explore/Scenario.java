@@ -30,7 +30,7 @@ public final class Scenario {
         world = new World(config, false);
         stepper = new Stepper(world);
         scheduler = new FairScheduler(world, stepper);
-        scheduler.agentBehavior = fenceAgent;
+        scheduler.fenceAgentBehavior = fenceAgent;
         scheduler.stepFilter = this::allowsStep;
     }
 
@@ -47,7 +47,7 @@ public final class Scenario {
         var level = ProtectionLevel.RESTART;
         var fenceAgent = "none";
         var disabledRules = new ArrayList<Rule>();
-        var actionLines = new ArrayList<String>();
+        var commands = new ArrayList<String>();
         for (var line : script.lines().map(String::strip).toList()) {
             var tokens = line.split("\\s+");
             switch (tokens[0]) {
@@ -59,7 +59,7 @@ public final class Scenario {
                 case "level" -> level = ProtectionLevel.valueOf(toConstantName(tokens[1]));
                 case "agent" -> fenceAgent = tokens[1];
                 case "off" -> disabledRules.add(Rule.parse(tokens[1]));
-                default -> actionLines.add(line);
+                default -> commands.add(line);
             }
         }
         boolean hasNoFenceAgent = fenceAgent.equals("none");
@@ -68,11 +68,11 @@ public final class Scenario {
                         .withFenceAgentsAndSharedDisks(!hasNoFenceAgent, sharedDisks)
                         .withMirrors(mirrored)
                         .withMaintenance(
-                                actionLines.stream()
+                                commands.stream()
                                         .anyMatch(command ->
                                                 command.matches("(maintain|memory-is) .*")))
                         .withOperatorChanges(
-                                actionLines.stream()
+                                commands.stream()
                                         .anyMatch(command -> command.startsWith("lease-is ")));
         var scenario =
                 new Scenario(
@@ -81,7 +81,7 @@ public final class Scenario {
                                 ? FairScheduler.FenceAgentBehavior.HANGS
                                 : FairScheduler.FenceAgentBehavior.valueOf(
                                         toConstantName(fenceAgent)));
-        return scenario.runScript(actionLines);
+        return scenario.runScript(commands);
     }
 
     private static String toConstantName(String token) {
@@ -89,7 +89,7 @@ public final class Scenario {
     }
 
     private String runScript(List<String> commands) {
-        world.log = line -> log.add("%4d   %s".formatted(world.now, line));
+        world.traceLog = line -> log.add("%4d   %s".formatted(world.now, line));
         try {
             for (var command : commands) {
                 log.add("%4d > %s".formatted(world.now, command));
@@ -111,13 +111,13 @@ public final class Scenario {
         for (var server : world.servers) {
             for (var qemu : server.hypervisor.qemus) {
                 if (qemu.replicaId().vm().equals(name)) {
-                    boolean active = server.hypervisor.isVisibleToClients(world, qemu);
+                    boolean isVisible = server.hypervisor.isVisibleToClients(world, qemu);
                     replicas.add(
                             "%s on %s%s"
                                     .formatted(
                                             qemu.replicaId().epoch(),
                                             server.name(),
-                                            active ? "" : ", mute"));
+                                            isVisible ? "" : ", mute"));
                 }
             }
         }
@@ -136,15 +136,15 @@ public final class Scenario {
         var target = tokens.length > 1 ? tokens[1] : "";
         var argument = tokens.length > 2 ? tokens[2] : "";
         switch (tokens[0]) {
-            case "begin" -> withoutTracing(scheduler::startCluster);
-            case "begin-told" -> scheduler.startCluster();
+            case "begin" -> withoutTracing(scheduler::startNodesAndVms);
+            case "begin-told" -> scheduler.startNodesAndVms();
             case "slow-disk" -> slowDiskServers.add(target);
             case "run" -> runRounds(Integer.parseInt(target));
             case "hold" -> heldMessageKinds.add(target);
             case "free" -> heldMessageKinds.remove(target);
             case "lose" -> dropMessages(target);
             case "agent-does" ->
-                    scheduler.agentBehavior =
+                    scheduler.fenceAgentBehavior =
                             FairScheduler.FenceAgentBehavior.valueOf(toConstantName(target));
             case "patience" -> scheduler.detectionTicks = Integer.parseInt(target);
             case "next-start" -> nextStartOutcomes.put(target, argument.equals("left") ? 2 : 1);
@@ -220,10 +220,10 @@ public final class Scenario {
 
     /** Hides cluster startup from the log, because it is the same in all scenarios. */
     private void withoutTracing(Runnable action) {
-        var tracer = world.log;
-        world.log = null;
+        var tracer = world.traceLog;
+        world.traceLog = null;
         action.run();
-        world.log = tracer;
+        world.traceLog = tracer;
     }
 
     private void takeStep(Verb verb, int... args) {

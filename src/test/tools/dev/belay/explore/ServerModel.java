@@ -238,7 +238,7 @@ final class ServerModel {
     // Incarnation
 
     void onAdmitted(World world, ServerState.Server admitted) {
-        if (admitted.matchesJoin("boot-" + bootCount, leaseTerms())) {
+        if (admitted.isReusableBy("boot-" + bootCount, leaseTerms())) {
             onIncarnationInput(world, new IncarnationInput.Admitted(admitted.incarnation()));
         }
     }
@@ -442,7 +442,7 @@ final class ServerModel {
                 boolean isCleanup = state.phase() instanceof ReplicaState.CleaningUp;
                 if (isCleanup && !config.isEnabled(Rule.TERMINATE_FAILED_STARTS)) {
                     pendingWork.add(
-                            new PendingWork.Notify(new ReplicaInput.StopCompleted(replicaId)));
+                            new PendingWork.NotifyReplica(new ReplicaInput.StopCompleted(replicaId)));
                 } else {
                     pendingWork.add(new PendingWork.Terminate(replicaId, isCleanup));
                 }
@@ -464,13 +464,13 @@ final class ServerModel {
             // The explorer models neither ISOs nor the contents of checkpoints.
             case ReplicaCommand.InsertIsos _ -> {}
             case ReplicaCommand.CheckJob(var job) ->
-                    send(world, vm, new VmInput.DiskJobFinished(job));
+                    sendToVmEntity(world, vm, new VmInput.DiskJobFinished(job));
             case ReplicaCommand.CancelCopy
                             _ -> {} // Not modeled: a canceled copy is just another failed start.
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
-                    send(world, vm, new VmInput.DisksGrown(replicaId, disks));
+                    sendToVmEntity(world, vm, new VmInput.DisksGrown(replicaId, disks));
             case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
-                    send(world, vm, new VmInput.HandOver(replicaId, secondary, userRequested));
+                    sendToVmEntity(world, vm, new VmInput.SwitchoverReady(replicaId, secondary, userRequested));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
                 var qemu = hypervisor.find(replicaId);
                 if (qemu != null
@@ -479,11 +479,11 @@ final class ServerModel {
                     hypervisor.update(qemu.withLockstepCommitted());
                 }
             }
-            case ReplicaCommand.NotifyEntity(var input) -> send(world, vm, input);
+            case ReplicaCommand.NotifyEntity(var input) -> sendToVmEntity(world, vm, input);
         }
     }
 
-    private void send(World world, VmName vm, VmInput input) {
+    private void sendToVmEntity(World world, VmName vm, VmInput input) {
         world.send(nodeIndex(), new Message.ToVm(config.vmIndex(vm), input));
     }
 
@@ -492,7 +492,7 @@ final class ServerModel {
             hypervisor.unreportedExits.add(replicaId);
         } else {
             pendingWork.add(
-                    new PendingWork.Notify(new ReplicaInput.Exited(replicaId, cause, "it ended")));
+                    new PendingWork.NotifyReplica(new ReplicaInput.Exited(replicaId, cause, "it ended")));
         }
     }
 

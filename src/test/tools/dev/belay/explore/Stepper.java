@@ -143,7 +143,7 @@ final class Stepper {
             server.hypervisor.fireWatchdogs(world);
         }
         if (world.config.hasCoarseTicks()) {
-            checkAllPeers();
+            checkAllHeartbeats();
         }
         return true;
     }
@@ -152,7 +152,7 @@ final class Stepper {
      * Checks the heartbeats between all replicas. Making this part of the tick reduces the
      * interleavings that the search must explore.
      */
-    private void checkAllPeers() {
+    private void checkAllHeartbeats() {
         for (var server : world.servers) {
             for (var vm : world.config.vms()) {
                 server.checkPeer(world, vm, 0);
@@ -161,8 +161,8 @@ final class Stepper {
     }
 
     private boolean deliver(
-            int id, AppendOutcome outcome, int instanceIndex, boolean keepDuplicate) {
-        var envelope = world.findEnvelope(id);
+            int messageId, AppendOutcome outcome, int instanceIndex, boolean keepDuplicate) {
+        var envelope = world.findEnvelope(messageId);
         if (envelope == null || !world.isDeliverable(envelope)) {
             return false;
         }
@@ -204,7 +204,7 @@ final class Stepper {
             case Message.LateAppend(var entityId, var expectedSequenceNr, var events) -> {
                 var rejection = world.journal.append(entityId, expectedSequenceNr, events);
                 world.trace(() ->
-                        world.name(entityId)
+                        world.entityName(entityId)
                                 + ": a late append is "
                                 + (rejection == null ? "stored" : "refused: " + rejection));
             }
@@ -212,23 +212,23 @@ final class Stepper {
         return true;
     }
 
-    private boolean dropMessage(int id) {
-        var envelope = world.findEnvelope(id);
+    private boolean dropMessage(int messageId) {
+        var envelope = world.findEnvelope(messageId);
         return envelope != null && world.messagesInFlight.remove(envelope);
     }
 
     // Entities
 
-    private boolean fireTimer(EntityId entityId, int instanceIndex, int index) {
+    private boolean fireTimer(EntityId entityId, int instanceIndex, int timerIndex) {
         var entity = world.entityInstance(entityId, instanceIndex);
-        if (entity == null || !world.isRunning(entity.node) || entity.timers.size() <= index) {
+        if (entity == null || !world.isRunning(entity.node) || entity.timers.size() <= timerIndex) {
             return false;
         }
-        var timer = entity.timers.get(index);
+        var timer = entity.timers.get(timerIndex);
         if (timer.dueTick() > world.clocks[entity.node]) {
             return false;
         }
-        entity.timers.remove(index);
+        entity.timers.remove(timerIndex);
         entityRuntime.onTimer(entity, timer.input());
         return true;
     }
@@ -394,14 +394,14 @@ final class Stepper {
         return true;
     }
 
-    private boolean completeOperation(ServerModel server, int index, int outcome) {
-        if (!world.isRunning(server.nodeIndex()) || server.pendingWork.size() <= index) {
+    private boolean completeOperation(ServerModel server, int workIndex, int outcome) {
+        if (!world.isRunning(server.nodeIndex()) || server.pendingWork.size() <= workIndex) {
             return false;
         }
-        var work = server.pendingWork.get(index);
-        if (work instanceof PendingWork.AwaitSync await
+        var work = server.pendingWork.get(workIndex);
+        if (work instanceof PendingWork.AwaitSync awaitSync
                 && outcome == 0
-                && new PairModel(world, server).isAwaitingSync(await)) {
+                && new PairModel(world, server).isAwaitingSync(awaitSync)) {
             return false;
         }
         server.hypervisor.complete(world, work, outcome);
@@ -413,11 +413,11 @@ final class Stepper {
      * anything else for a failure. If {@link Rule#VERIFY_POWER_OFF} is disabled, the agent confirms
      * before the power is actually off.
      */
-    private boolean completeFenceAgentCall(int index, int outcome) {
-        if (world.fenceAgentCalls.size() <= index) {
+    private boolean completeFenceAgentCall(int callIndex, int outcome) {
+        if (world.fenceAgentCalls.size() <= callIndex) {
             return false;
         }
-        var call = world.fenceAgentCalls.remove(index);
+        var call = world.fenceAgentCalls.remove(callIndex);
         var server = world.servers[call.server()];
         if (call.confirmedEarly()) {
             nodeSteps.powerOff(server);

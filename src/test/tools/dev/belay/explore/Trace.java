@@ -130,7 +130,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         for (int i = 0; i < steps.size(); i++) {
             var step = steps.get(i);
             boolean isLogged = i >= steps.size() - loggedStepCount;
-            world.log = isLogged ? line -> log.accept("      " + line) : null;
+            world.traceLog = isLogged ? line -> log.accept("      " + line) : null;
             if (isLogged) {
                 log.accept("%4d %s%s".formatted(world.now, step, describe(world, step)));
             }
@@ -153,7 +153,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                 var envelope = world.findEnvelope(step.a());
                 yield envelope == null ? "" : "   # " + describe(world, envelope.message());
             }
-            case FIRE_TIMER, RETRY, STOP, RECOVER -> "   # " + world.name(world.entityId(step.a()));
+            case FIRE_TIMER, RETRY, STOP, RECOVER -> "   # " + world.entityName(world.entityId(step.a()));
             case ENTER_MAINTENANCE,
                     EXIT_MAINTENANCE,
                     END_QUARANTINE,
@@ -241,16 +241,16 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                             + world.config.servers().get(reply.server())
                             + reply.incarnation()
                             + (reply.granted() ? " granted" : " refused");
-            case Message.LateAppend late -> "append to " + world.name(late.entityId());
+            case Message.LateAppend late -> "append to " + world.entityName(late.entityId());
         };
     }
 
     /**
-     * Returns a shorter trace that causes the same kind of violation as {@code message}. This
+     * Returns a shorter trace that causes the same kind of violation as {@code violationMessage}. This
      * method tries to remove chunks of steps, and halves the chunk size after each pass.
      */
-    Trace shortened(String message) {
-        var kind = violationKind(message);
+    Trace shortened(String violationMessage) {
+        var kind = violationKind(violationMessage);
         var remainingSteps = new java.util.ArrayList<>(steps);
         for (int chunkSize = Math.max(1, remainingSteps.size() / 2);
                 chunkSize >= 1;

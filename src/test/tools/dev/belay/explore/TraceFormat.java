@@ -43,7 +43,7 @@ final class TraceFormat {
             case VmInput.PeerLost(var replicaId, var peer, _) ->
                     name + " " + replicaId.epoch() + " of " + peer.epoch();
             case VmInput.ReplicaHung(var replicaId, _) -> name + " " + replicaId.epoch();
-            case VmInput.SoloDone(var winner, var loser, _) ->
+            case VmInput.SoloStarted(var winner, var loser, _) ->
                     name + " " + winner.epoch() + " without " + loser.epoch();
             case VmInput.Reserved(var server, _, var epoch) -> name + " " + epoch + " on " + server;
             case VmInput.ReservationRefused(var server, var epoch, var reason) ->

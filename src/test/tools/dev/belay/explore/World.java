@@ -35,9 +35,9 @@ import org.jspecify.annotations.Nullable;
 final class World {
     static final int MAX_MESSAGES = 60;
 
-    private static final Instant START = Instant.parse("2026-11-01T12:00:00Z");
+    private static final Instant START_TIME = Instant.parse("2026-11-01T12:00:00Z");
     private static final DisarmPeriod DISARM_PERIOD =
-            new DisarmPeriod(START, Duration.ofMinutes(30), "ada", "new switch");
+            new DisarmPeriod(START_TIME, Duration.ofMinutes(30), "ada", "new switch");
 
     static final int MAIN_PARTITION = 1;
 
@@ -124,7 +124,7 @@ final class World {
 
     private int nextMessageId = 1;
     private final boolean wallClockJumps;
-    @Nullable Consumer<String> log;
+    @Nullable Consumer<String> traceLog;
 
     World(WorldConfig config, boolean wallClockJumps) {
         this.config = config;
@@ -244,12 +244,12 @@ final class World {
     }
 
     private int quorumPartition() {
-        return isMajority(ISOLATED_PARTITION)
+        return hasVoterMajority(ISOLATED_PARTITION)
                 ? ISOLATED_PARTITION
-                : isMajority(MAIN_PARTITION) ? MAIN_PARTITION : NO_PARTITION;
+                : hasVoterMajority(MAIN_PARTITION) ? MAIN_PARTITION : NO_PARTITION;
     }
 
-    private boolean isMajority(int partition) {
+    private boolean hasVoterMajority(int partition) {
         int voters = 0;
         for (int i = 0; i < Math.min(3, jvmStates.length); i++) {
             if (isRunning(i) && !isDisconnected(i) && (partitions[i] & partition) != 0) {
@@ -263,7 +263,7 @@ final class World {
     boolean isIsolated(int node) {
         return isDisconnected(node)
                 || (partitions[node]
-                                & (isMajority(ISOLATED_PARTITION)
+                                & (hasVoterMajority(ISOLATED_PARTITION)
                                         ? ISOLATED_PARTITION
                                         : MAIN_PARTITION))
                         == 0;
@@ -274,7 +274,7 @@ final class World {
      */
     Instant wallTime() {
         long jump = wallClockJumps ? (now * 7919L % 5 - 2) * 3600 : 0;
-        return wallClockJumps ? START.plusSeconds(now / 2 + jump) : START;
+        return wallClockJumps ? START_TIME.plusSeconds(now / 2 + jump) : START_TIME;
     }
 
     // Network
@@ -351,7 +351,7 @@ final class World {
         return config.vms().size() + config.servers().size();
     }
 
-    String name(EntityId entityId) {
+    String entityName(EntityId entityId) {
         return entityId.isVm()
                 ? config.vms().get(entityId.index()).value()
                 : "server " + config.servers().get(entityId.index());
@@ -469,14 +469,14 @@ final class World {
     // Tracing
 
     void trace(Supplier<String> message) {
-        if (log != null) {
-            log.accept(message.get());
+        if (traceLog != null) {
+            traceLog.accept(message.get());
         }
     }
 
     void traceTransition(int node, Object before, Object input, Object after) {
-        if (log != null && !before.equals(after)) {
-            log.accept(
+        if (traceLog != null && !before.equals(after)) {
+            traceLog.accept(
                     nodeName(node)
                             + ": "
                             + TraceFormat.describe(input)

@@ -55,13 +55,13 @@ final class WorldKeys {
             parts.add(Arrays.asList(world.cachedIncarnations));
         }
         if (!world.config.isEnabled(Rule.COMMIT_SUSPICION_BEFORE_WAIT)) {
-            for (int since : world.unreachableSince) {
+            for (int sinceTick : world.unreachableSince) {
                 parts.add(
-                        since < 0
+                        sinceTick < 0
                                 ? -1
                                 : Math.min(
                                         world.config.leaseWaitTicks() + 1,
-                                        world.clocks[0] - since));
+                                        world.clocks[0] - sinceTick));
             }
         }
         return parts;

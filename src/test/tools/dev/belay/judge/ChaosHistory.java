@@ -129,15 +129,15 @@ record ChaosHistory(
         private final Map<String, ClientRequest> requests = new LinkedHashMap<>();
         private final Map<String, RecordedFault> faults = new LinkedHashMap<>();
         private final Map<String, List<VmStatusSample>> samples = new LinkedHashMap<>();
-        private final Map<VmDiskCopy, Map<Long, String>> disks = new LinkedHashMap<>();
+        private final Map<VmDiskCopy, Map<Long, String>> diskDumps = new LinkedHashMap<>();
         private final Map<String, Map<Long, ArpProbe>> arpProbes = new LinkedHashMap<>();
         private final Set<VmDiskCopy> fullyReadDisks = new HashSet<>();
         private final Map<String, Long> initialLineCounts = new HashMap<>();
         private final Set<String> unprobedVms = new TreeSet<>();
         private final List<Span> stalls = new ArrayList<>();
         private final Map<String, RecordedRevert> reverts = new HashMap<>();
-        private long begin = Long.MAX_VALUE;
-        private long end = Long.MIN_VALUE;
+        private long startedAt = Long.MAX_VALUE;
+        private long endedAt = Long.MIN_VALUE;
 
         /**
          * Applies one entry of the history file. The events are:
@@ -158,8 +158,8 @@ record ChaosHistory(
          * </ul>
          */
         void accept(HistoryLine entry) {
-            begin = Math.min(begin, entry.at());
-            end = Math.max(end, entry.at());
+            startedAt = Math.min(startedAt, entry.at());
+            endedAt = Math.max(endedAt, entry.at());
             switch (entry.event()) {
                 case "ask" -> requests.put(requestKey(entry), parseRequest(entry));
                 case "got" -> {
@@ -205,9 +205,9 @@ record ChaosHistory(
                                                 entry.field("protection"),
                                                 entry.optionalField("on").orElse("")));
                 case "line" ->
-                        disks.computeIfAbsent(diskCopyOf(entry), _ -> new TreeMap<>())
+                        diskDumps.computeIfAbsent(diskCopyOf(entry), _ -> new TreeMap<>())
                                 .put(entry.longField("n"), entry.field("text"));
-                case "file" -> disks.put(diskCopyOf(entry), new TreeMap<>());
+                case "file" -> diskDumps.put(diskCopyOf(entry), new TreeMap<>());
                 case "whole" -> fullyReadDisks.add(diskCopyOf(entry));
                 case "had" -> initialLineCounts.put(entry.field("vm"), entry.longField("lines"));
                 case "revert" ->
@@ -274,12 +274,12 @@ record ChaosHistory(
         }
 
         ChaosHistory build() {
-            disks.keySet().retainAll(fullyReadDisks);
+            diskDumps.keySet().retainAll(fullyReadDisks);
             return new ChaosHistory(
                     List.copyOf(requests.values()),
                     List.copyOf(faults.values()),
                     samples,
-                    disks,
+                    diskDumps,
                     arpProbes.entrySet().stream()
                             .collect(
                                     Collectors.toMap(
@@ -289,8 +289,8 @@ record ChaosHistory(
                     unprobedVms,
                     List.copyOf(stalls),
                     List.copyOf(reverts.values()),
-                    begin,
-                    end);
+                    startedAt,
+                    endedAt);
         }
     }
 }

@@ -33,7 +33,7 @@ record ChaosReport(
         Map<String, List<Long>> downtimes = new TreeMap<>();
         for (var vm : history.vms()) {
             var level = levelOf(history, vm);
-            var replyTimes = replyTimes(history, vm);
+            var replyTimes = sortedExternalReplyTimes(history, vm);
             for (var fault : history.faults()) {
                 if (fault.repairedAt() != RecordedFault.NEVER
                         && !fault.directlyAffectedVms().contains(vm)) {
@@ -59,7 +59,7 @@ record ChaosReport(
     }
 
     /** Returns the sorted times of all replies to external clients. */
-    private static long[] replyTimes(ChaosHistory history, String vm) {
+    private static long[] sortedExternalReplyTimes(ChaosHistory history, String vm) {
         return history.requests().stream()
                 .filter(request -> request.vm().equals(vm))
                 .filter(request -> request.network().equals(ClientRequest.EXTERNAL_NETWORK))

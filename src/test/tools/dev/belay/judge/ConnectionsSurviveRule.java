@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
  * Checks that clients stay connected to a protected VM while at most one node is faulty.
  *
  * <p>The VM's protection level determines which faults it must survive. Every level covers {@link
- * #SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the VM.
+ * #ALWAYS_SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the VM.
  * Level {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all node faults. No
  * level covers a disruption of the VM itself, such as a stop command.
  */
@@ -19,7 +19,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
      * The faults that a VM survives at any level, even on its own server. "node-killed" kills only
      * the node's JVM, "maintained" is planned maintenance, and "wire-loses" is packet loss.
      */
-    private static final Set<String> SURVIVABLE_FAULTS =
+    private static final Set<String> ALWAYS_SURVIVABLE_FAULTS =
             Set.of(
                     "node-killed",
                     "maintained",
@@ -86,7 +86,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
         long faultyNodeCount =
                 faults.stream()
                         .filter(fault -> fault.directlyAffectedVms().isEmpty())
-                        .filter(fault -> !isRoutine(fault))
+                        .filter(fault -> !isRoutineOperation(fault))
                         .flatMap(fault -> fault.nodes().stream())
                         .distinct()
                         .count();
@@ -112,15 +112,15 @@ final class ConnectionsSurviveRule implements HistoryRule {
     }
 
     /** Returns whether the recorded fault is really a normal operation rather than a failure. */
-    private static boolean isRoutine(RecordedFault fault) {
+    private static boolean isRoutineOperation(RecordedFault fault) {
         return fault.kind().startsWith("clock-") || Set.of("load", "join").contains(fault.kind());
     }
 
     private static boolean isSurvivableAtAnyLevel(RecordedFault fault, VmStatusSample sample) {
-        return isRoutine(fault)
+        return isRoutineOperation(fault)
                 || !fault.directlyAffectedVms().isEmpty()
                 || !fault.nodes().contains(sample.server())
                 || fault.kind().startsWith("uplink-")
-                || SURVIVABLE_FAULTS.contains(fault.kind());
+                || ALWAYS_SURVIVABLE_FAULTS.contains(fault.kind());
     }
 }

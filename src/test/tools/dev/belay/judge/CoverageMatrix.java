@@ -51,7 +51,7 @@ public final class CoverageMatrix {
                 history.latestSample(vm, fault.injectedAt())
                         .ifPresent(sample -> {
                             levelsInUse.add(sample.level());
-                            if (fault.countsAsTested() && hits(fault, sample)) {
+                            if (fault.countsAsTested() && hitsVm(fault, sample)) {
                                 row.merge(sample.level(), 1, Integer::sum);
                             }
                         });
@@ -60,7 +60,7 @@ public final class CoverageMatrix {
     }
 
     /** A fault without nodes affects the whole test host. */
-    private static boolean hits(RecordedFault fault, VmStatusSample sample) {
+    private static boolean hitsVm(RecordedFault fault, VmStatusSample sample) {
         if (!fault.directlyAffectedVms().isEmpty()) {
             return fault.directlyAffectedVms().contains(sample.vm());
         }

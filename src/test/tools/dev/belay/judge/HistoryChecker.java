@@ -60,18 +60,18 @@ public final class HistoryChecker {
     }
 
     private static List<String> inconclusiveReasons(ChaosHistory history, ChaosReport report) {
-        var inconclusiveReasons = new ArrayList<String>();
+        var reasons = new ArrayList<String>();
         var runNanos = (double) (history.endedAt() - history.startedAt());
         var stalledNanos = history.stalls().stream().mapToLong(Span::length).sum();
         if (stalledNanos > MAX_STALL_FRACTION * runNanos) {
-            inconclusiveReasons.add(
+            reasons.add(
                     "the test host was stalled for %.0f %% of the run"
                             .formatted(100 * stalledNanos / runNanos));
         }
         history.faults().stream()
                 .filter(fault -> fault.repairedAt() == RecordedFault.NEVER)
                 .map(fault -> fault.kind() + " on " + fault.nodes() + " was never repaired")
-                .forEach(inconclusiveReasons::add);
+                .forEach(reasons::add);
         history.requests().stream()
                 .filter(request -> request.port() == ClientRequest.DISK_PORT)
                 .filter(request -> request.reply().isPresent())
@@ -79,22 +79,22 @@ public final class HistoryChecker {
                 .distinct()
                 .filter(vm ->
                         history.diskDumps().keySet().stream()
-                                .noneMatch(copy -> copy.vm().equals(vm)))
+                                .noneMatch(diskCopy -> diskCopy.vm().equals(vm)))
                 .map(vm -> "the disk of " + vm + " was not read at the end")
-                .forEach(inconclusiveReasons::add);
+                .forEach(reasons::add);
         for (var vm : history.vms()) {
             if (history.requests().stream()
                     .noneMatch(request -> request.vm().equals(vm) && request.reply().isPresent())) {
-                inconclusiveReasons.add(vm + " never responded");
+                reasons.add(vm + " never responded");
             }
         }
         if (history.faults().stream().noneMatch(RecordedFault::countsAsTested)) {
-            inconclusiveReasons.add("no faults were injected");
+            reasons.add("no faults were injected");
         }
         history.unprobedVms().stream()
                 .map(vm -> "could not send ARP probes for " + vm)
-                .forEach(inconclusiveReasons::add);
-        inconclusiveReasons.addAll(report.missingCoverage());
-        return inconclusiveReasons;
+                .forEach(reasons::add);
+        reasons.addAll(report.missingCoverage());
+        return reasons;
     }
 }

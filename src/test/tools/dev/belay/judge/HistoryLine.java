@@ -30,13 +30,13 @@ public record HistoryLine(long at, String source, String event, Map<String, Stri
         }
         var fields = new LinkedHashMap<String, String>();
         for (int i = 3; i < tokens.length; i++) {
-            var parts = tokens[i].split("=", 2);
-            if (parts.length < 2) {
+            var nameAndValue = tokens[i].split("=", 2);
+            if (nameAndValue.length < 2) {
                 throw new IllegalArgumentException(
                         "Invalid field '%s' in '%s': must be name=value"
                                 .formatted(tokens[i], line));
             }
-            fields.put(parts[0], parts[1]);
+            fields.put(nameAndValue[0], nameAndValue[1]);
         }
         if (textIndex >= 0) {
             fields.put(TEXT_FIELD, line.substring(textIndex + TEXT_PREFIX.length()));

@@ -44,13 +44,13 @@ final class SingleBootRule implements HistoryRule {
     }
 
     private static List<Violation> checkVm(String vm, List<BootReply> bootReplies) {
-        Map<String, BootReply> firstReplyByBoot = new LinkedHashMap<>();
+        Map<String, BootReply> firstReplyByBootId = new LinkedHashMap<>();
         bootReplies.forEach(
-                bootReply -> firstReplyByBoot.putIfAbsent(bootReply.bootId(), bootReply));
-        var firstReplies = List.copyOf(firstReplyByBoot.values());
+                bootReply -> firstReplyByBootId.putIfAbsent(bootReply.bootId(), bootReply));
+        var firstReplies = List.copyOf(firstReplyByBootId.values());
         var violations = new ArrayList<Violation>();
         for (var bootReply : bootReplies) {
-            int bootIndex = firstReplies.indexOf(firstReplyByBoot.get(bootReply.bootId()));
+            int bootIndex = firstReplies.indexOf(firstReplyByBootId.get(bootReply.bootId()));
             firstReplies.stream()
                     .skip(bootIndex + 1L)
                     .filter(newerBootReply -> newerBootReply.reply().at() < bootReply.sentAt())

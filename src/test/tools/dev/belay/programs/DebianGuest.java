@@ -109,9 +109,9 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
         }
     }
 
-    static void sleep(Duration time) {
+    static void sleep(Duration duration) {
         try {
-            Thread.sleep(time);
+            Thread.sleep(duration);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);

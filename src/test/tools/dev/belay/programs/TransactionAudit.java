@@ -18,7 +18,7 @@ import java.util.Map;
  */
 public record TransactionAudit(
         long acknowledged, long missing, long duplicated, long unexpected, List<Long> tableTotals) {
-    private static final List<String> TOTAL_QUERIES =
+    private static final List<String> TABLE_TOTAL_QUERIES =
             List.of(
                     "select sum(abalance) from pgbench_accounts",
                     "select sum(tbalance) from pgbench_tellers",
@@ -40,7 +40,7 @@ public record TransactionAudit(
                 storedByWriter.put(writer, readTransactionNumbers(database, writer));
             }
             var tableTotals = new ArrayList<Long>();
-            for (var sql : TOTAL_QUERIES) {
+            for (var sql : TABLE_TOTAL_QUERIES) {
                 tableTotals.add(
                         database.execute(connection -> {
                             try (var statement = connection.prepareStatement(sql)) {

@@ -121,19 +121,19 @@ public final class WebClient implements GuestConnection {
                         "GET /%s HTTP/1.1\r\nHost: belay\r\n\r\n"
                                 .formatted(path)
                                 .getBytes(StandardCharsets.US_ASCII));
-        var status = readLine();
-        var length = 0;
+        var statusLine = readLine();
+        var contentLength = 0;
         for (int headerCount = 0; headerCount < MAX_HEADERS; headerCount++) {
             var header = readLine().toLowerCase(Locale.ROOT);
             if (header.isEmpty()) {
-                var content = in.readNBytes(length);
-                if (!status.startsWith("HTTP/1.1 200 ")) {
-                    throw new IOException("the web server returned " + status);
+                var content = in.readNBytes(contentLength);
+                if (!statusLine.startsWith("HTTP/1.1 200 ")) {
+                    throw new IOException("the web server returned " + statusLine);
                 }
                 return content;
             }
             if (header.startsWith("content-length:")) {
-                length = Integer.parseInt(header.substring(header.indexOf(':') + 1).strip());
+                contentLength = Integer.parseInt(header.substring(header.indexOf(':') + 1).strip());
             }
         }
         throw new IOException("the response has more than " + MAX_HEADERS + " headers");

@@ -37,25 +37,25 @@ public final class AdminActor {
     /** Commands are sent only within a node. */
     public sealed interface Command {}
 
-    public record ToVm(
+    public record ForwardToVm(
             VmName vm, VmInput.Request input, AuditRecord audit, ActorRef<Reply<VmState>> replyTo)
             implements Command {}
 
     public record GetVmState(VmName vm, ActorRef<VmEntity.CurrentState> replyTo)
             implements Command {}
 
-    public record ToServer(
+    public record ForwardToServer(
             ServerName server,
             ServerInput.Request input,
             AuditRecord audit,
             ActorRef<Reply<ServerState>> replyTo)
             implements Command {}
 
-    public record ToCluster(
+    public record ForwardToCluster(
             ClusterInput.Request input, AuditRecord audit, ActorRef<Reply<ClusterState>> replyTo)
             implements Command {}
 
-    public record ToSingleton<I, S>(
+    public record ForwardToSingleton<I, S>(
             Singleton<I, ?, S> singleton, SingletonEntity.Request<I, S> request)
             implements Command {}
 
@@ -63,28 +63,28 @@ public final class AdminActor {
 
     private final ClusterSharding sharding;
     private final NodeVersions versions;
-    private final ToIntFunction<Object> requiredVersion;
+    private final ToIntFunction<Object> requiredVersionOf;
     private final BiConsumer<ServerName, ServerNode.Message> sendToServerNode;
 
     private AdminActor(
             ClusterSharding sharding,
             NodeVersions versions,
-            ToIntFunction<Object> requiredVersion,
+            ToIntFunction<Object> requiredVersionOf,
             BiConsumer<ServerName, ServerNode.Message> sendToServerNode) {
         this.sharding = sharding;
         this.versions = versions;
-        this.requiredVersion = requiredVersion;
+        this.requiredVersionOf = requiredVersionOf;
         this.sendToServerNode = sendToServerNode;
     }
 
     /**
      * Creates the actor's behavior.
      *
-     * @param requiredVersion returns the lowest cluster version that supports an input
+     * @param requiredVersionOf returns the lowest cluster version that supports an input
      */
     public static Behavior<Command> create(
             NodeVersions versions,
-            ToIntFunction<Object> requiredVersion,
+            ToIntFunction<Object> requiredVersionOf,
             BiConsumer<ServerName, ServerNode.Message> sendToServerNode) {
         return Behaviors.supervise(
                         Behaviors.<Command>setup(context ->
@@ -92,7 +92,7 @@ public final class AdminActor {
                                         new AdminActor(
                                                         ClusterSharding.get(context.getSystem()),
                                                         versions,
-                                                        requiredVersion,
+                                                        requiredVersionOf,
                                                         sendToServerNode)
                                                 ::forward)))
                 .onFailure(SupervisorStrategy.resume());
@@ -102,13 +102,13 @@ public final class AdminActor {
         // The first cluster version does not support audit information in requests.
         boolean includeAudit = versions.clusterVersion() > ClusterVersion.FIRST;
         switch (command) {
-            case ToVm(var vm, var input, var audit, var replyTo)
+            case ForwardToVm(var vm, var input, var audit, var replyTo)
                     when checkVersionOrReject(input, replyTo) -> {
                 var request = new VmEntity.Request(input, replyTo);
                 sharding.entityRefFor(VmEntity.KEY, vm.value())
                         .tell(includeAudit ? new VmEntity.AuditedRequest(audit, request) : request);
             }
-            case ToServer(var server, var input, var audit, var replyTo)
+            case ForwardToServer(var server, var input, var audit, var replyTo)
                     when checkVersionOrReject(input, replyTo) -> {
                 var request = new ServerEntity.Request(input, replyTo);
                 sharding.entityRefFor(ServerEntity.KEY, server.value())
@@ -117,7 +117,7 @@ public final class AdminActor {
                                         ? new ServerEntity.AuditedRequest(audit, request)
                                         : request);
             }
-            case ToCluster(var input, var audit, var replyTo)
+            case ForwardToCluster(var input, var audit, var replyTo)
                     when checkVersionOrReject(input, replyTo) -> {
                 var request = new ClusterEntity.Request(input, replyTo);
                 sharding.entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
@@ -126,15 +126,15 @@ public final class AdminActor {
                                         ? new ClusterEntity.AuditedRequest(audit, request)
                                         : request);
             }
-            case ToSingleton<?, ?>(var singleton, var request)
-                    when isMemberListOfNewCluster(singleton)
+            case ForwardToSingleton<?, ?>(var singleton, var request)
+                    when isMemberListAtFirstVersion(singleton)
                             || checkVersionOrReject(request.input(), request.replyTo()) ->
-                    sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
+                    sharding.entityRefFor(SingletonEntity.typeKey(singleton.region()), singleton.id())
                             .tell(request);
-            case ToVm _,
-                    ToServer _,
-                    ToCluster _,
-                    ToSingleton<?, ?> _ -> {} // The version check has already sent a rejection.
+            case ForwardToVm _,
+                    ForwardToServer _,
+                    ForwardToCluster _,
+                    ForwardToSingleton<?, ?> _ -> {} // The version check has already sent a rejection.
             case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
                             .tell(new VmEntity.GetState(replyTo));
@@ -149,7 +149,7 @@ public final class AdminActor {
      * version check, because the member list's entity refuses the request with a more specific
      * message.
      */
-    private boolean isMemberListOfNewCluster(Singleton<?, ?, ?> singleton) {
+    private boolean isMemberListAtFirstVersion(Singleton<?, ?, ?> singleton) {
         return singleton.equals(Singletons.MEMBERS)
                 && versions.clusterVersion() == ClusterVersion.FIRST;
     }
@@ -159,7 +159,7 @@ public final class AdminActor {
      * not.
      */
     private <S> boolean checkVersionOrReject(Object input, ActorRef<Reply<S>> replyTo) {
-        var refusal = versions.featureUnavailableReason(requiredVersion.applyAsInt(input));
+        var refusal = versions.featureUnavailableReason(requiredVersionOf.applyAsInt(input));
         refusal.ifPresent(reason -> replyTo.tell(Reply.conflict(reason)));
         return refusal.isEmpty();
     }

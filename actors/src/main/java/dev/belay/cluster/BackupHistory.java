@@ -40,7 +40,7 @@ public final class BackupHistory {
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
     private final BackupOwners owners = new BackupOwners();
-    private final Map<VmName, List<String>> restoredImages = new HashMap<>();
+    private final Map<VmName, List<String>> restoreSourceImages = new HashMap<>();
     private final Map<VmName, Vm> vmsBeforeRevert = new HashMap<>();
     private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
     private final Map<String, SequencedMap<ServerName, StoredBackup>> latestBackupsByTarget =
@@ -56,14 +56,14 @@ public final class BackupHistory {
                 var vm = created.spec().name();
                 // Manifests store these IDs, so their derivation must never change.
                 var idSeed = "%s %d %s".formatted(vm.value(), entry.offset(), created.at());
-                clusterId = clusterId.isEmpty() ? uuid("cluster " + idSeed) : clusterId;
-                var vmId = uuid(clusterId + " " + idSeed);
+                clusterId = clusterId.isEmpty() ? deriveUuid("cluster " + idSeed) : clusterId;
+                var vmId = deriveUuid(clusterId + " " + idSeed);
                 vmIds.put(vm, vmId);
                 owners.onVmCreated(vmId, created.spec());
                 // Remember the backup that the VM was restored from, so that the retention policy
                 // treats the VM's new backups as part of the same series.
                 var sourceBackup = BackupSources.restoredFrom(created.spec());
-                restoredImages.put(
+                restoreSourceImages.put(
                         vm,
                         created.spec()
                                 .files()
@@ -92,7 +92,7 @@ public final class BackupHistory {
         if (before instanceof VmState.Present previous) {
             var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
             owners.apply(spec, event);
-            if (event instanceof VmEvent.VmReverted && previous.vm().diskHistory().hasRun()) {
+            if (event instanceof VmEvent.VmReverted && previous.vm().diskHistory().hasVmRun()) {
                 vmsBeforeRevert.put(spec.name(), previous.vm());
             }
         }
@@ -147,7 +147,7 @@ public final class BackupHistory {
                                 clusterId,
                                 id,
                                 options,
-                                restoredImages.getOrDefault(spec.name(), List.of()),
+                                restoreSourceImages.getOrDefault(spec.name(), List.of()),
                                 recordedNames,
                                 previousBackups));
     }
@@ -156,7 +156,7 @@ public final class BackupHistory {
         return String.valueOf(Path.of(directory).normalize().getParent());
     }
 
-    private static String uuid(String text) {
+    private static String deriveUuid(String text) {
         return UUID.nameUUIDFromBytes(text.getBytes(UTF_8)).toString();
     }
 

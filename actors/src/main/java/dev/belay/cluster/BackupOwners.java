@@ -57,13 +57,13 @@ public final class BackupOwners {
     synchronized void onVmCreated(String id, VmSpec spec) {
         var vm = new VmRecord(id, spec);
         var restoredBackupName = BackupSources.restoredFrom(spec).map(BackupOwners::baseName);
-        var domain = spec.adopted().map(AdoptedDomain::uuid);
+        var libvirtUuid = spec.adopted().map(AdoptedDomain::uuid);
         for (var predecessor : vmsNamed(spec.name())) {
             if (restoredBackupName
                             .filter(predecessor.ownerState.diskNamesByBackup::containsKey)
                             .isPresent()
-                    || (domain.isPresent()
-                            && domain.equals(
+                    || (libvirtUuid.isPresent()
+                            && libvirtUuid.equals(
                                     predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
                 vm.ownerState = predecessor.ownerState;
             }
@@ -96,7 +96,7 @@ public final class BackupOwners {
 
     synchronized void apply(BackupPlanEvent event) {
         switch (event) {
-            case BackupPlanEvent.BackupsPlanned(_, var name, _) ->
+            case BackupPlanEvent.BackupPlanChanged(_, var name, _) ->
                     latestVm(name).ifPresent(vm -> scheduledVms.put(name, vm));
             case BackupPlanEvent.BackupTried(_, var name, var attempt) ->
                     latestVm(name)
@@ -131,11 +131,11 @@ public final class BackupOwners {
         }
     }
 
-    private static void removeBackup(OwnerState ownerState, String name, String directory) {
+    private static void removeBackup(OwnerState ownerState, String snapshotName, String directory) {
         ownerState.diskNamesByBackup.remove(baseName(directory));
         ownerState.snapshots =
                 ownerState.snapshots.stream()
-                        .filter(snapshot -> !snapshot.isReplacedBy(name, directory))
+                        .filter(snapshot -> !snapshot.isReplacedBy(snapshotName, directory))
                         .toList();
     }
 

@@ -97,7 +97,7 @@ public final class ClusterModel implements AutoCloseable {
 
     private volatile long lastReadOffset;
 
-    private volatile ClusterState cluster = ClusterState.INITIAL;
+    private volatile ClusterState clusterState = ClusterState.INITIAL;
 
     private volatile Map<Accounts.Token, ValidityPeriod> tokenLifetimes = Map.of();
 
@@ -202,7 +202,7 @@ public final class ClusterModel implements AutoCloseable {
                                     event));
                 }
                 case ClusterEvent event -> {
-                    cluster = ClusterStateMachine.apply(cluster, event);
+                    clusterState = ClusterStateMachine.apply(clusterState, event);
                     startDisarmCountdown(event);
                 }
                 case AccessEvent event -> {
@@ -359,9 +359,9 @@ public final class ClusterModel implements AutoCloseable {
      * server has a newer incarnation (generation number), the member has certainly terminated.
      */
     private boolean isPairMemberUnreachable(ReplicaId member) {
-        var firstResponse = respondingSince.get(member.server());
+        var firstResponseAt = respondingSince.get(member.server());
         boolean responding =
-                firstResponse != null && firstResponse.isOlderThan(RECONNECT_GRACE_PERIOD);
+                firstResponseAt != null && firstResponseAt.isOlderThan(RECONNECT_GRACE_PERIOD);
         return !responding
                 && servers.get(member.server()) instanceof ServerState.Registered registered
                 && registered.server().incarnation().equals(member.incarnation());
@@ -433,7 +433,7 @@ public final class ClusterModel implements AutoCloseable {
 
     /** Returns the cluster state, with any disarm period converted to this node's clock. */
     public ClusterState cluster() {
-        return cluster
+        return clusterState
                         instanceof
                         ClusterState.FailoverDisabled(
                                 var disarmNumber,
@@ -443,7 +443,7 @@ public final class ClusterModel implements AutoCloseable {
                         disarmNumber,
                         disarmCountdown.toLocalClock(disarmNumber, disarmPeriod),
                         leaseTerms)
-                : cluster;
+                : clusterState;
     }
 
     /**

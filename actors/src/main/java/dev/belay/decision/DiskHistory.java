@@ -17,7 +17,7 @@ import java.util.Optional;
  *
  * @param predecessorEpoch the latest epoch of an earlier VM with this name. Files from that epoch
  *     or before belong to this VM only if it inherited them
- * @param hasRun whether the guest has definitely run, in which case a missing disk means data loss
+ * @param hasVmRun whether the guest has definitely run, in which case a missing disk means data loss
  * @param inheritedEpochs the epochs of earlier VMs whose disks this VM inherited
  * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
  *     if they are missing
@@ -27,7 +27,7 @@ import java.util.Optional;
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
-        @WireName("ran") boolean hasRun,
+        @WireName("ran") boolean hasVmRun,
         @WireName("heirTo") List<EpochRange> inheritedEpochs,
         @WireName("fresh") List<String> newDiskNames,
         @WireName("kept") List<OrphanedDisks> orphanedDisks,
@@ -58,7 +58,7 @@ public record DiskHistory(
             epochs = List.copyOf(epochs);
         }
 
-        public boolean includes(Epoch epoch) {
+        public boolean includesEpoch(Epoch epoch) {
             return epochs.stream().anyMatch(range -> range.contains(epoch));
         }
     }
@@ -69,11 +69,11 @@ public record DiskHistory(
         orphanedDisks = orphanedDisks.stream().limit(MAX_ORPHANED_ENTRIES).toList();
     }
 
-    public DiskHistory(Epoch predecessorEpoch, boolean hasRun) {
-        this(predecessorEpoch, hasRun, List.of(), List.of(), List.of(), Optional.empty());
+    public DiskHistory(Epoch predecessorEpoch, boolean hasVmRun) {
+        this(predecessorEpoch, hasVmRun, List.of(), List.of(), List.of(), Optional.empty());
     }
 
-    public DiskHistory withRunRecorded() {
+    public DiskHistory markedAsHavingRun() {
         return new DiskHistory(
                 predecessorEpoch,
                 true,
@@ -86,7 +86,7 @@ public record DiskHistory(
     public DiskHistory withNewAndOrphanedDisks(
             List<String> newNames, List<OrphanedDisks> orphaned) {
         return new DiskHistory(
-                predecessorEpoch, hasRun, inheritedEpochs, newNames, orphaned, inheritance);
+                predecessorEpoch, hasVmRun, inheritedEpochs, newNames, orphaned, inheritance);
     }
 
     /** Takes over disks that an earlier VM with the same name left behind. */
@@ -129,7 +129,7 @@ public record DiskHistory(
         return spec.withDisks(
                 spec.disks().stream()
                         .map(disk ->
-                                hasRun
+                                hasVmRun
                                                 && !newDiskNames.contains(disk.name())
                                                 && disk.kind() == DiskKind.MIRRORED
                                                 && (disk.sizeMiB() > 0
@@ -145,7 +145,7 @@ public record DiskHistory(
                 ? this
                 : new DiskHistory(
                         predecessorEpoch,
-                        hasRun,
+                        hasVmRun,
                         inheritedEpochs,
                         newDiskNames,
                         List.of(),

@@ -131,7 +131,7 @@ public sealed interface VmAction {
 
     /**
      * Instructs one replica of a pair (the winner) to continue without its peer (the loser). The
-     * reply is {@link VmInput.SoloDone}.
+     * reply is {@link VmInput.SoloStarted}.
      */
     record GoSolo(ReplicaId winner, ReplicaId loser) implements ReplicaCommand {
         @Override
@@ -165,7 +165,7 @@ public sealed interface VmAction {
 
     /**
      * Instructs the primary to take a checkpoint before a planned handover, so that the secondary
-     * has the latest state. The reply is {@link VmInput.HandOver}, even if the checkpoint fails.
+     * has the latest state. The reply is {@link VmInput.SwitchoverReady}, even if the checkpoint fails.
      */
     record ForceCheckpoint(
             ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
@@ -188,7 +188,7 @@ public sealed interface VmAction {
     }
 
     /**
-     * Schedules {@link VmInput.HandOver} as a fallback, in case the primary's server does not send
+     * Schedules {@link VmInput.SwitchoverReady} as a fallback, in case the primary's server does not send
      * that input in time.
      */
     record ScheduleHandOver(

@@ -239,7 +239,7 @@ public sealed interface VmInput {
      * @param userRequested true if a user requested the switchover; false if the primary's server
      *     is being evacuated
      */
-    record HandOver(
+    @WireName("HandOver") record SwitchoverReady(
             ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
             implements PairNotification {}
 
@@ -247,9 +247,9 @@ public sealed interface VmInput {
      * The pair has split. The winner (the replica that was chosen to continue) now runs alone, or
      * "solo", with its network output unblocked.
      */
-    record SoloDone(ReplicaId winner, ReplicaId loser, List<Timing> timings)
+    @WireName("SoloDone") record SoloStarted(ReplicaId winner, ReplicaId loser, List<Timing> timings)
             implements PairNotification {
-        public SoloDone {
+        public SoloStarted {
             timings = List.copyOf(timings);
         }
     }
@@ -260,7 +260,7 @@ public sealed interface VmInput {
      *
      * @param diskLender the migration target: a mirror whose disks the guest was already using
      */
-    record GuestSent(ReplicaId primary, @WireName("lender") ReplicaId diskLender)
+    @WireName("GuestSent") record GuestMemorySent(ReplicaId primary, @WireName("lender") ReplicaId diskLender)
             implements PairNotification {}
 
     /** A server reports that it runs this replica, which may be obsolete. */

@@ -127,7 +127,7 @@ public final class ClusterEntity
         return switch (message) {
             case Request(var input, var replyTo) -> process(state, input, replyTo::tell);
             case AuditedRequest(var audit, var request) ->
-                    onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
+                    runWithAudit(Optional.of(audit), () -> onMessage(state, request));
             case ProposeLeaseTerms(var leaseTerms, var replaceExisting, var replyTo) ->
                     process(
                             state,
@@ -139,11 +139,11 @@ public final class ClusterEntity
                                             .ifPresent(replyTo::tell);
                                 }
                             });
-            case TimerFired(ClusterInput.DisarmExpired(var disarmNumber))
+            case TimerFired(ClusterInput.DisarmExpired(var periodNumber))
                     when state instanceof ClusterState.FailoverDisabled disarmed
-                            && disarmed.disarmCount() == disarmNumber
+                            && disarmed.disarmCount() == periodNumber
                             && remainingDisarmTime
-                                    .apply(disarmNumber)
+                                    .apply(periodNumber)
                                     .filter(remaining -> remaining.compareTo(EXPIRY_TOLERANCE) > 0)
                                     .isPresent() -> {
                 // After the timer was set, this node received a countdown with more time left.
@@ -159,13 +159,13 @@ public final class ClusterEntity
     @Override
     protected void dispatch(ClusterAction action) {
         switch (action) {
-            case ClusterAction.ScheduleRearm(var disarmNumber, var period) ->
+            case ClusterAction.ScheduleRearm(var periodNumber, var period) ->
                     scheduleOnce(
                             action,
                             remainingDisarmTime
-                                    .apply(disarmNumber)
+                                    .apply(periodNumber)
                                     .orElseGet(() -> remainingByWallClock(period)),
-                            new TimerFired(new ClusterInput.DisarmExpired(disarmNumber)));
+                            new TimerFired(new ClusterInput.DisarmExpired(periodNumber)));
         }
     }
 

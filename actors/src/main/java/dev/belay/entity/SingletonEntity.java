@@ -38,7 +38,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
         return supervised(entityContext -> new SingletonEntity<>(entityContext, singleton));
     }
 
-    public static EntityTypeKey<Message> key(String shardRegionName) {
+    public static EntityTypeKey<Message> typeKey(String shardRegionName) {
         return EntityTypeKey.create(Message.class, shardRegionName);
     }
 
@@ -71,7 +71,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
             return Effect().unhandled();
         }
         var request = (Request<I, S>) message;
-        return onBehalfOf(
+        return runWithAudit(
                 request.audit(), () -> process(state, request.input(), request.replyTo()::tell));
     }
 

@@ -183,7 +183,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
      *
      * @param audit identifies the requester; empty for Belay's internal requests
      */
-    protected final Effect<Object, S> onBehalfOf(
+    protected final Effect<Object, S> runWithAudit(
             Optional<AuditRecord> audit, Supplier<Effect<Object, S>> handler) {
         currentAudit = audit;
         try {

@@ -4,18 +4,18 @@ import java.util.List;
 import java.util.Locale;
 
 /** The progress of a job, in bytes. */
-public record ByteProgress(long done, long total) {
+public record ByteProgress(long doneBytes, long totalBytes) {
     private static final List<String> UNITS = List.of("KiB", "MiB", "GiB", "TiB");
 
     public int percent() {
-        return total <= 0 ? 0 : Math.clamp(100 * done / total, 0, 100);
+        return totalBytes <= 0 ? 0 : Math.clamp(100 * doneBytes / totalBytes, 0, 100);
     }
 
     /**
      * Returns a text such as "512.0 MiB of 20.0 GiB". A total of 0 means unknown and is omitted.
      */
     public String text() {
-        return total == 0 ? formatSize(done) : formatSize(done) + " of " + formatSize(total);
+        return totalBytes == 0 ? formatSize(doneBytes) : formatSize(doneBytes) + " of " + formatSize(totalBytes);
     }
 
     private static String formatSize(long bytes) {

@@ -62,8 +62,8 @@ final class KernelCall {
         }
     }
 
-    static int close(MemorySegment callState, int descriptor) throws Throwable {
-        return (int) CLOSE.invokeExact(callState, descriptor);
+    static int close(MemorySegment callState, int fileDescriptor) throws Throwable {
+        return (int) CLOSE.invokeExact(callState, fileDescriptor);
     }
 
     /** Returns the error number of the last call, which is meaningful only if that call failed. */

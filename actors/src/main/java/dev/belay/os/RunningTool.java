@@ -87,7 +87,7 @@ public final class RunningTool {
                 .join();
     }
 
-    Tool.Result finishWithin(Duration timeout, String programName) {
+    Tool.Result awaitExitOrKill(Duration timeout, String programName) {
         String failure;
         try {
             if (process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -104,7 +104,7 @@ public final class RunningTool {
         return new Tool.Result(-1, programName + failure);
     }
 
-    Tool.Result monitor(Duration stallTimeout, Tool.Listener listener)
+    Tool.Result awaitExitOrStall(Duration stallTimeout, Tool.Listener listener)
             throws IOException, InterruptedException {
         var activity = new ProcessActivity(process.toHandle());
         double fraction = 0;

@@ -54,7 +54,7 @@ public final class SparseFile {
 
     private SparseFile() {}
 
-    private interface Work<T> {
+    private interface FileOperation<T> {
         T call(int descriptor, MemorySegment callState) throws Throwable;
     }
 
@@ -103,19 +103,19 @@ public final class SparseFile {
         }
     }
 
-    private static <T> T withOpenFile(Path file, int mode, Work<T> work) throws IOException {
+    private static <T> T withOpenFile(Path file, int flags, FileOperation<T> operation) throws IOException {
         return KernelCall.run((arena, callState) -> {
             int descriptor =
                     (int)
                             OPEN.invokeExact(
                                     callState,
                                     arena.allocateFrom(file.toString()),
-                                    mode | O_CLOEXEC);
+                                    flags | O_CLOEXEC);
             if (descriptor < 0) {
                 throw ioError("opened", file, callState);
             }
             try {
-                return work.call(descriptor, callState);
+                return operation.call(descriptor, callState);
             } finally {
                 int _ = KernelCall.close(callState, descriptor);
             }
@@ -144,8 +144,8 @@ public final class SparseFile {
         }
     }
 
-    private static IOException ioError(String operation, Path file, MemorySegment callState) {
+    private static IOException ioError(String pastParticiple, Path file, MemorySegment callState) {
         return new IOException(
-                file + " cannot be " + operation + ": error " + KernelCall.errno(callState));
+                file + " cannot be " + pastParticiple + ": error " + KernelCall.errno(callState));
     }
 }

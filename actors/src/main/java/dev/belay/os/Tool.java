@@ -140,7 +140,7 @@ public final class Tool {
         var tool = of(command);
         try {
             return new RunningTool(tool.spawn(), input, Optional.empty(), OverflowPolicy.CLOSE_PIPE)
-                    .finishWithin(timeout, command.getFirst());
+                    .awaitExitOrKill(timeout, command.getFirst());
         } catch (IOException e) {
             return tool.startFailure(e);
         }
@@ -171,7 +171,7 @@ public final class Tool {
             return startFailure(e);
         }
         try {
-            return runningTool.monitor(stallTimeout, listener);
+            return runningTool.awaitExitOrStall(stallTimeout, listener);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return new Result(-1, "it was canceled");

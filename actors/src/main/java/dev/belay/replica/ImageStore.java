@@ -38,7 +38,7 @@ public interface ImageStore {
      * @return the images that are missing or incomplete on this server
      */
     List<ClusterImage> reconcile(
-            List<ClusterImage> clusterImages, Supplier<Set<String>> referencedImages)
+            List<ClusterImage> registeredImages, Supplier<Set<String>> referencedImages)
             throws IOException;
 
     /**

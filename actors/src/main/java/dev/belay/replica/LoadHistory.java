@@ -103,18 +103,18 @@ public final class LoadHistory {
 
     private Optional<Reading> lastReading = Optional.empty();
 
-    public synchronized void add(Reading newCounters) {
+    public synchronized void add(Reading reading) {
         lastReading
-                .filter(previous -> newCounters.nanos() > previous.nanos())
+                .filter(previous -> reading.nanos() > previous.nanos())
                 .ifPresent(previous -> {
-                    double elapsedSeconds = (newCounters.nanos() - previous.nanos()) / 1e9;
+                    double elapsedSeconds = (reading.nanos() - previous.nanos()) / 1e9;
                     addSample(
                             Optional.empty(),
                             previous.server(),
-                            newCounters.server(),
+                            reading.server(),
                             elapsedSeconds,
-                            newCounters);
-                    newCounters
+                            reading);
+                    reading
                             .vms()
                             .forEach((vm, counters) ->
                                     Optional.ofNullable(previous.vms().get(vm))
@@ -127,14 +127,14 @@ public final class LoadHistory {
                                                             oldCounters,
                                                             counters,
                                                             elapsedSeconds,
-                                                            newCounters)));
+                                                            reading)));
                 });
-        lastReading = Optional.of(newCounters);
+        lastReading = Optional.of(reading);
         seriesByVm
                 .values()
                 .removeIf(series ->
                         series.lastHour.getLast().at()
-                                < newCounters.at().getEpochSecond()
+                                < reading.at().getEpochSecond()
                                         - PERIODS_PER_DAY * AVERAGING_PERIOD_SECONDS);
     }
 

@@ -170,7 +170,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
             if (useInitialTimeout && !receiving) {
                 return timeout.multipliedBy(INITIAL_TIMEOUT_FACTOR);
             }
-            return members.isPrimary()
+            return members.isLocalPrimary()
                     ? timeout
                     : timeout.plus(timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
         }
@@ -180,7 +180,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         }
 
         boolean shouldSendHeartbeats() {
-            return members.isPrimary() || receiving || peerRestarting;
+            return members.isLocalPrimary() || receiving || peerRestarting;
         }
 
         boolean isConnected() {

@@ -121,15 +121,15 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      */
     private ReplicaContext buildReplicaContext(ReplicaInput input) {
         var replicaId = input.replicaId();
-        boolean isQuery =
+        boolean isStatusQuery =
                 input instanceof ReplicaInput.CommandReceived(var action)
                         && action instanceof VmAction.ReplicaQuery;
         return new ReplicaContext(
                 hasValidLease.getAsBoolean(),
-                isQuery
+                isStatusQuery
                         && replicas.runningReplicas().stream()
                                 .anyMatch(status -> status.replicaId().equals(replicaId)),
-                isQuery ? replicas.guestProblem(replicaId) : Optional.empty());
+                isStatusQuery ? replicas.guestProblem(replicaId) : Optional.empty());
     }
 
     /**
@@ -170,7 +170,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->
                     borrowDisks(replicaId, mirror);
             case ReplicaCommand.CheckJob(var job) -> {
-                if (!replicas.isJobRunning(job)) {
+                if (!replicas.isDiskJobRunning(job)) {
                     sendToVmEntity.accept(new VmInput.DiskJobFinished(job));
                 }
             }
@@ -187,7 +187,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                             .forceCheckpoint(replicaId, secondary)
                             .whenComplete((_, _) ->
                                     sendToVmEntity.accept(
-                                            new VmInput.HandOver(
+                                            new VmInput.SwitchoverReady(
                                                     replicaId, secondary, userRequested)));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) ->
                     pairOperations.onLockstepCommitted(replicaId, peer);

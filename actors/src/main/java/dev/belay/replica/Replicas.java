@@ -122,7 +122,7 @@ public interface Replicas {
     CompletionStage<Void> growDisks(ReplicaId replica, List<DiskSpec> disks);
 
     /** Returns whether a job of this kind is reading the VM's disks on this server. */
-    boolean isJobRunning(DiskJob job);
+    boolean isDiskJobRunning(DiskJob job);
 
     /**
      * Aborts a pending {@link #start} that is copying or merging a disk, or is waiting in the queue

@@ -96,7 +96,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 reserveFor(RESERVATION_TIMEOUT);
                 getContext()
                         .pipeToSelf(
-                                isolation.checkPrerequisites(),
+                                isolation.findMissingPrerequisite(),
                                 (problem, failure) ->
                                         new PrerequisitesChecked(
                                                 request,

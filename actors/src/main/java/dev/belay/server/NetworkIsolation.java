@@ -9,7 +9,7 @@ import java.util.concurrent.CompletionStage;
  */
 public interface NetworkIsolation {
     /** Returns the reason why this server cannot be isolated, or empty if it can. */
-    CompletionStage<Optional<String>> checkPrerequisites();
+    CompletionStage<Optional<String>> findMissingPrerequisite();
 
     /**
      * Starts the isolation. The kernel ends it after the given duration, even if this process

@@ -245,7 +245,7 @@ public final class ServerEntity
             case Request(var input, var replyTo) ->
                     process(state, withLocalReachability(input), replyTo::tell);
             case AuditedRequest(var audit, var request) ->
-                    onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
+                    runWithAudit(Optional.of(audit), () -> onMessage(state, request));
             case LivenessReported(ServerFailureDetector.ServerLost loss, var incarnation) -> {
                 lastLossReport = Optional.of(new LossReport(loss, incarnation, System.nanoTime()));
                 yield process(state, toLostInput(loss, incarnation));
@@ -299,7 +299,7 @@ public final class ServerEntity
                 incarnation,
                 loss.evidence(),
                 loss.vanishedCount(),
-                loss.totalCount(),
+                loss.vanishedOrRespondingCount(),
                 environment.isFailoverEnabled(),
                 environment.hostsOnlyUnreachablePairs(name),
                 fencingMode(loss),

@@ -34,7 +34,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
      * Throttles unchanged reports while all components are healthy. The first ten are sent, and
      * after that only one in ten.
      */
-    private static final int HEALTHY_REPORT_THROTTLE = 10;
+    private static final int HEALTHY_REPORT_THROTTLE_FACTOR = 10;
 
     public sealed interface Message {}
 
@@ -51,7 +51,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     /**
      * The collaborators and settings of the actor.
      *
-     * @param coolDown the longest time that a failed component must stay healthy before it is
+     * @param maxRecoveryTime the longest time that a failed component must stay healthy before it is
      *     trusted again
      * @param failoverCandidates supplies the VMs that might fail over to this server
      * @param findProblems returns the problems that prevent this server from running a VM; must be
@@ -59,7 +59,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
      */
     public record Dependencies(
             List<Sensor> sensors,
-            Duration coolDown,
+            Duration maxRecoveryTime,
             Supplier<List<Candidate>> failoverCandidates,
             Function<VmSpec, CompletionStage<List<String>>> findProblems,
             Consumer<ServerInput> sendToEntity) {}
@@ -95,7 +95,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
             context.spawn(
                     ComponentActor.create(
                             sensor,
-                            dependencies.coolDown(),
+                            dependencies.maxRecoveryTime(),
                             components -> self.tell(new SensorReported(sensor.name(), components))),
                     "sensor-" + sensor.name());
         }
@@ -148,8 +148,8 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
             repeatCount = lastReport.filter(report::equals).isPresent() ? repeatCount + 1 : 1;
             lastReport = Optional.of(report);
             if (anyUnhealthy
-                    || repeatCount <= HEALTHY_REPORT_THROTTLE
-                    || repeatCount % HEALTHY_REPORT_THROTTLE == 0) {
+                    || repeatCount <= HEALTHY_REPORT_THROTTLE_FACTOR
+                    || repeatCount % HEALTHY_REPORT_THROTTLE_FACTOR == 0) {
                 dependencies.sendToEntity().accept(report);
             }
         }

@@ -381,7 +381,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      * another machine with the same server name.
      */
     private void onAdmitted(ServerState.Server admission) {
-        if (admission.matchesJoin(dependencies.bootId(), dependencies.leaseTerms())) {
+        if (admission.isReusableBy(dependencies.bootId(), dependencies.leaseTerms())) {
             applyIncarnationInput(new IncarnationInput.Admitted(admission.incarnation()));
         } else {
             getContext()

@@ -71,11 +71,11 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     /** The borrowing server no longer needs the uplink. */
     public record UplinkReleased(@WireName("detour") UplinkFailover failover) implements Message {}
 
-    private record RecoveryFinished(
+    private record FailoversLoaded(
             List<UplinkFailover> existingFailovers, Optional<Throwable> failure)
             implements Message {}
 
-    private record Recover() implements Message {}
+    private record LoadFailovers() implements Message {}
 
     /**
      * Triggers a check of all bridges.
@@ -107,7 +107,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private final Map<String, UplinkFailoverState> stateByBridge = new HashMap<>();
 
     /** The last logged reason for each subject. */
-    private final Map<String, String> lastWarnings = new HashMap<>();
+    private final Map<String, String> lastReasonBySubject = new HashMap<>();
 
     private UplinkLoans uplinkLoans = new UplinkLoans(Map.of());
 
@@ -115,7 +115,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
      * No decisions are made until the actor has found the failovers that an earlier node process
      * left active.
      */
-    private boolean recovered;
+    private boolean initialized;
 
     public static Behavior<Message> create(Dependencies dependencies) {
         return Behaviors.setup(context ->
@@ -132,16 +132,16 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         this.dependencies = dependencies;
         var self = context.getSelf();
         dependencies.uplinks().setChangeListener(() -> self.tell(new Poll(false)));
-        recover();
+        loadFailovers();
         timers.startTimerWithFixedDelay(new Poll(true), dependencies.pollInterval());
     }
 
-    private void recover() {
+    private void loadFailovers() {
         getContext()
                 .pipeToSelf(
                         dependencies.uplinks().existingFailovers(),
                         (existingFailovers, failure) ->
-                                new RecoveryFinished(
+                                new FailoversLoaded(
                                         existingFailovers == null ? List.of() : existingFailovers,
                                         Optional.ofNullable(failure)));
     }
@@ -153,23 +153,23 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case Recover() -> recover();
-            case RecoveryFinished(var existingFailovers, var failure) ->
-                    onRecoveryFinished(existingFailovers, failure);
-            case Poll(var periodic) when recovered -> pollBridges(periodic);
+            case LoadFailovers() -> loadFailovers();
+            case FailoversLoaded(var existingFailovers, var failure) ->
+                    onFailoversLoaded(existingFailovers, failure);
+            case Poll(var periodic) when initialized -> pollBridges(periodic);
             case RequestUplink(var failover, var requireGateway)
-                    when recovered && isSelf(failover.uplinkLender()) ->
+                    when initialized && isSelf(failover.uplinkLender()) ->
                     applyUplinkLoanTransition(
                             uplinkLoans.onRequest(
                                     failover,
                                     requireGateway,
                                     dependencies.uplinks().inspect(failover.bridge())));
-            case UplinkReleased(var failover) when recovered ->
+            case UplinkReleased(var failover) when initialized ->
                     applyUplinkLoanTransition(uplinkLoans.onRelease(failover));
-            case TunnelOpened(var failover) when recovered && isSelf(failover.uplinkBorrower()) ->
+            case TunnelOpened(var failover) when initialized && isSelf(failover.uplinkBorrower()) ->
                     decide(failover.bridge(), new UplinkFailoverInput.Opened(failover));
             case UplinkRefused(var failover, var reason)
-                    when recovered && isSelf(failover.uplinkBorrower()) -> {
+                    when initialized && isSelf(failover.uplinkBorrower()) -> {
                 warnIfChanged(
                         failover.uplinkLender()
                                 + " refused uplink failover for "
@@ -189,7 +189,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     }
 
     private void warnIfChanged(String subject, String reason) {
-        if (!reason.equals(lastWarnings.put(subject, reason))) {
+        if (!reason.equals(lastReasonBySubject.put(subject, reason))) {
             getContext().getLog().warn("{}: {}", subject, reason);
         }
     }
@@ -202,7 +202,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
      * Resumes the failovers of an earlier node process, so that guests are unaffected by the
      * restart.
      */
-    private void onRecoveryFinished(
+    private void onFailoversLoaded(
             List<UplinkFailover> existingFailovers, Optional<Throwable> failure) {
         if (failure.isPresent()) {
             getContext()
@@ -210,21 +210,21 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                     .error("could not check for active uplink failovers; retrying", failure.get());
             getContext()
                     .scheduleOnce(
-                            dependencies.pollInterval(), getContext().getSelf(), new Recover());
+                            dependencies.pollInterval(), getContext().getSelf(), new LoadFailovers());
             return;
         }
-        var recoveredUplinkLoans = new HashMap<UplinkFailover, Integer>();
+        var existingLoans = new HashMap<UplinkFailover, Integer>();
         for (var failover : existingFailovers) {
             getContext().getLog().info("found {}", failover);
             if (isSelf(failover.uplinkBorrower())) {
                 stateByBridge.put(
                         failover.bridge(), new UplinkFailoverState.Rerouted(failover, 0, 0));
             } else {
-                recoveredUplinkLoans.put(failover, 0);
+                existingLoans.put(failover, 0);
             }
         }
-        uplinkLoans = new UplinkLoans(recoveredUplinkLoans);
-        recovered = true;
+        uplinkLoans = new UplinkLoans(existingLoans);
+        initialized = true;
         pollBridges(false);
     }
 
@@ -304,7 +304,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                     dependencies
                             .sendToPeer()
                             .accept(failover.uplinkBorrower(), new UplinkRefused(failover, reason));
-            case UplinkFailoverCommand.Prepare(var failover) ->
+            case UplinkFailoverCommand.PrepareTunnel(var failover) ->
                     reportOnFailure(dependencies.uplinks().prepareReroute(failover));
             case UplinkFailoverCommand.RerouteGuests(var failover) ->
                     reportOnFailure(dependencies.uplinks().rerouteGuests(failover));

@@ -250,10 +250,10 @@ public final class VmEntity
                 if (request.input() instanceof VmInput.Switchover) {
                     switchoverAudit = Optional.of(audit);
                 }
-                yield onBehalfOf(Optional.of(audit), () -> onMessage(state, request));
+                yield runWithAudit(Optional.of(audit), () -> onMessage(state, request));
             }
-            case DeliverInput(VmInput.HandOver input) -> onHandOver(state, input);
-            case TimerFired(VmInput.HandOver input) -> onHandOver(state, input);
+            case DeliverInput(VmInput.SwitchoverReady input) -> onHandOverReady(state, input);
+            case TimerFired(VmInput.SwitchoverReady input) -> onHandOverReady(state, input);
             case DeliverInput(var input) -> process(state, input);
             case TimerFired(var input) -> process(state, input);
             case Activate() -> Effect().none();
@@ -288,12 +288,12 @@ public final class VmEntity
      * Processes a handover. If a user requested the handover and it does not take place, the
      * pending switchover request is refused.
      */
-    private Effect<Object, VmState> onHandOver(VmState state, VmInput.HandOver input) {
+    private Effect<Object, VmState> onHandOverReady(VmState state, VmInput.SwitchoverReady input) {
         var audit = switchoverAudit.filter(_ -> input.userRequested());
         if (input.userRequested()) {
             switchoverAudit = Optional.empty();
         }
-        return onBehalfOf(
+        return runWithAudit(
                 audit,
                 () ->
                         process(
@@ -356,7 +356,7 @@ public final class VmEntity
                             action,
                             timeout,
                             new TimerFired(
-                                    new VmInput.HandOver(primary, secondary, userRequested)));
+                                    new VmInput.SwitchoverReady(primary, secondary, userRequested)));
             case VmAction.SchedulePriorityTimeout(var timeout, var epoch) ->
                     scheduleOnce(
                             action,

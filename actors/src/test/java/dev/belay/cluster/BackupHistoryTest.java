@@ -17,16 +17,16 @@ class BackupHistoryTest {
     private static final Instant CREATED_AT = Instant.parse("2026-12-23T03:00:00Z");
     private final BackupHistory history = new BackupHistory();
 
-    private void createVm(long offset) {
+    private void createVm(long journalOffset) {
         history.apply(
                 new JournalFeed.Entry(
-                        offset,
+                        journalOffset,
                         "vm",
-                        offset,
+                        journalOffset,
                         new VmEvent.VmCreated(CREATED_AT, Samples.SPEC, DesiredState.RUNNING)));
     }
 
-    private BackupContext context(String targetDirectory, BackupOptions options) {
+    private BackupContext backupContext(String targetDirectory, BackupOptions options) {
         return history.contextFor(Samples.SPEC, targetDirectory + "/new", options).orElseThrow();
     }
 
@@ -34,13 +34,13 @@ class BackupHistoryTest {
     @Test
     void clusterIdAndVmIdAreStable() {
         createVm(7);
-        var context = context("/b", BackupOptions.DAILY);
+        var context = backupContext("/b", BackupOptions.DAILY);
         assertThat(context.clusterId()).isEqualTo("22cd061e-a75b-30d5-ab09-261e4613bf8e");
         assertThat(context.vmId()).isEqualTo("c2698151-696b-30bc-add7-875325ec44bf");
     }
 
     @Test
-    void recordsBackupsPerVmAndTargetAndSeries() {
+    void keepsSeparateHistoryForEachVmTargetAndSeries() {
         createVm(7);
         history.apply(
                 new JournalFeed.Entry(
@@ -52,14 +52,14 @@ class BackupHistoryTest {
                                 Samples.SPEC.name(),
                                 new BackupAttempt(
                                         CREATED_AT, CREATED_AT, Optional.of("/b/old"), ""))));
-        var original = context("/b", BackupOptions.DAILY);
+        var original = backupContext("/b", BackupOptions.DAILY);
         assertThat(original.recordedBackupNames()).containsExactly("old");
-        assertThat(context("/other", BackupOptions.DAILY).recordedBackupNames()).isEmpty();
-        assertThat(context("/b", new BackupOptions("manual", false)).recordedBackupNames())
+        assertThat(backupContext("/other", BackupOptions.DAILY).recordedBackupNames()).isEmpty();
+        assertThat(backupContext("/b", new BackupOptions("manual", false)).recordedBackupNames())
                 .isEmpty();
 
         createVm(9);
-        var recreated = context("/b", BackupOptions.DAILY);
+        var recreated = backupContext("/b", BackupOptions.DAILY);
         assertThat(recreated.recordedBackupNames()).isEmpty();
         assertThat(recreated.clusterId()).isEqualTo(original.clusterId());
         assertThat(recreated.vmId()).isNotEqualTo(original.vmId());

@@ -44,10 +44,10 @@ class BackupOwnersTest {
                         new VmEvent.VmCreated(EVENT_TIME, spec, DesiredState.STOPPED)));
     }
 
-    private void createBackUpAndDeleteVm(VmSpec spec) {
+    private void givenDeletedVmWithBackup(VmSpec spec) {
         createVm(spec);
         owners.apply(
-                new BackupPlanEvent.BackupsPlanned(
+                new BackupPlanEvent.BackupPlanChanged(
                         EVENT_TIME,
                         WEB,
                         Optional.of(new BackupPlan.DailySchedule("/b", 1, 3, 0, "UTC"))));
@@ -67,8 +67,8 @@ class BackupOwnersTest {
     }
 
     @Test
-    void newVmDoesNotOwnOldBackupsJustByReusingNameAndOneDisk() {
-        createBackUpAndDeleteVm(SPEC);
+    void reusingNameAndOneDiskDoesNotTransferBackupsToNewVm() {
+        givenDeletedVmWithBackup(SPEC);
         var oldDisk =
                 new DiskSpec(
                         "data", DiskKind.MIRRORED, Optional.of("/b/web-1/data.qcow2"), "qcow2", 64);
@@ -87,7 +87,7 @@ class BackupOwnersTest {
 
     @Test
     void restoredVmKeepsBackups() {
-        createBackUpAndDeleteVm(SPEC);
+        givenDeletedVmWithBackup(SPEC);
         createVm(SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2"))));
 
         assertOwnershipKept();
@@ -95,15 +95,15 @@ class BackupOwnersTest {
 
     @Test
     void vmThatInheritsDisksKeepsBackups() {
-        createBackUpAndDeleteVm(SPEC);
+        givenDeletedVmWithBackup(SPEC);
         createVm(SPEC);
-        var disks =
+        var orphanedDisks =
                 new OrphanedDisks(
                         List.of(ROOT),
                         Set.of(),
                         DiskHistory.HAS_RUN.ownedEpochs(new Epoch(2)),
                         false);
-        owners.apply(SPEC, new VmEvent.DisksInherited(EVENT_TIME, disks, Optional.empty()));
+        owners.apply(SPEC, new VmEvent.DisksInherited(EVENT_TIME, orphanedDisks, Optional.empty()));
 
         assertOwnershipKept();
     }
@@ -111,12 +111,12 @@ class BackupOwnersTest {
     /** An adopted domain is a libvirt VM that Belay controls. */
     @Test
     void libvirtDomainKeepsBackupsWhenAdoptedAgain() {
-        var adopted =
+        var adoptedSpec =
                 SPEC.withAdopted(
                         Optional.of(
                                 new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "", 0)));
-        createBackUpAndDeleteVm(adopted);
-        createVm(adopted);
+        givenDeletedVmWithBackup(adoptedSpec);
+        createVm(adoptedSpec);
 
         assertOwnershipKept();
     }

@@ -19,7 +19,7 @@ class MinorityWaitPolicyTest {
      *
      * @param hasQuorum whether the node can nevertheless reach a Raft quorum
      */
-    private boolean pollShouldWait(boolean hasQuorum, long seconds) {
+    private boolean pollAndCheckWaiting(boolean hasQuorum, long seconds) {
         boolean waiting = true;
         for (long end = nowSeconds + seconds; nowSeconds < end; nowSeconds++) {
             waiting = policy.shouldWait(false, true, hasQuorum, Duration.ofSeconds(nowSeconds));
@@ -29,21 +29,21 @@ class MinorityWaitPolicyTest {
 
     @Test
     void waitsIndefinitelyWithoutQuorum() {
-        assertThat(pollShouldWait(false, 100_000)).isTrue();
+        assertThat(pollAndCheckWaiting(false, 100_000)).isTrue();
     }
 
     @Test
     void stopsWaitingAfterTimeoutOnceQuorumIsReachable() {
-        pollShouldWait(false, 100);
-        assertThat(pollShouldWait(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
-        assertThat(pollShouldWait(true, 2)).isFalse();
+        pollAndCheckWaiting(false, 100);
+        assertThat(pollAndCheckWaiting(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
+        assertThat(pollAndCheckWaiting(true, 2)).isFalse();
     }
 
     @Test
     void timeoutRestartsWhenQuorumIsLostAgain() {
-        pollShouldWait(true, REJOIN_TIMEOUT_SECONDS);
-        pollShouldWait(false, 1);
-        assertThat(pollShouldWait(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
+        pollAndCheckWaiting(true, REJOIN_TIMEOUT_SECONDS);
+        pollAndCheckWaiting(false, 1);
+        assertThat(pollAndCheckWaiting(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
     }
 
     /**
@@ -52,9 +52,9 @@ class MinorityWaitPolicyTest {
      */
     @Test
     void earlierPartitionDoesNotCountTowardTimeout() {
-        pollShouldWait(true, REJOIN_TIMEOUT_SECONDS);
+        pollAndCheckWaiting(true, REJOIN_TIMEOUT_SECONDS);
         nowSeconds += 1_000;
-        assertThat(pollShouldWait(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
+        assertThat(pollAndCheckWaiting(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
     }
 
     @Test

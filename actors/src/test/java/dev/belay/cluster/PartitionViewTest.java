@@ -66,7 +66,7 @@ class PartitionViewTest {
     }
 
     @Test
-    void contactWithMinorityDoesNotCountAsReachedByMajority() {
+    void nodeReachedOnlyByMinorityIsNotReachedByMajority() {
         var split =
                 unreachable(
                         ALPHA, BRAVO, ALPHA, WITNESS, CHARLIE, BRAVO, CHARLIE, WITNESS, BRAVO,

@@ -45,7 +45,7 @@ class CpuIdentityTest {
     }
 
     @Test
-    void commonCpuLevelIsLowestUnlessAnyServerHasCustomModel() {
+    void commonLevelIsLowestLevelOrEmptyForCustomModel() {
         var v3 = amdServer("default", "; level x86-64-v3; host 1");
         var v2 = amdServer("default", "; level x86-64-v2; host 2");
 
@@ -61,7 +61,7 @@ class CpuIdentityTest {
     }
 
     @Test
-    void vmWithOwnCpuModelIgnoresServerModels() {
+    void serverCpuModelsAreIgnoredWhenVmSpecifiesItsOwn() {
         var alpha = new ServerName("alpha");
         var v3Cpu = CpuIdentity.parse("EPYC; vendor AuthenticAMD; level x86-64-v3; host 1");
         var v2Cpu = CpuIdentity.parse("default; vendor AuthenticAMD; level x86-64-v2; host 2");

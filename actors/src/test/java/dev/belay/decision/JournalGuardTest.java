@@ -24,19 +24,19 @@ import org.junit.jupiter.api.Test;
  * (safety.md 3).
  */
 class JournalGuardTest {
-    private static final JournalGuard ALPHA_GUARD = new JournalGuard.Grants(ALPHA, INCARNATION_2);
-    private static final JournalGuard BETA_GUARD = new JournalGuard.Grants(BETA, INCARNATION_1);
+    private static final JournalGuard ALPHA_MAY_RUN_VMS = new JournalGuard.Grants(ALPHA, INCARNATION_2);
+    private static final JournalGuard BETA_MAY_RUN_VMS = new JournalGuard.Grants(BETA, INCARNATION_1);
 
     @Test
     void grantEventsAreGuardedByIncarnationOfTargetServer() {
         assertThat(new VmEvent.StartGranted(NOW, ALPHA_REPLICA).guards())
-                .containsExactly(ALPHA_GUARD);
+                .containsExactly(ALPHA_MAY_RUN_VMS);
         assertThat(new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA).guards())
-                .containsExactly(BETA_GUARD);
+                .containsExactly(BETA_MAY_RUN_VMS);
         assertThat(new VmEvent.LockstepReached(NOW, ALPHA_REPLICA, BETA_REPLICA).guards())
-                .containsExactly(ALPHA_GUARD, BETA_GUARD);
+                .containsExactly(ALPHA_MAY_RUN_VMS, BETA_MAY_RUN_VMS);
         assertThat(new VmEvent.SoloGranted(NOW, BETA_REPLICA, ALPHA_REPLICA, "reason").guards())
-                .containsExactly(BETA_GUARD);
+                .containsExactly(BETA_MAY_RUN_VMS);
     }
 
     @Test

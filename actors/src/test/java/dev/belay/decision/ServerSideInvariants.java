@@ -44,10 +44,10 @@ public final class ServerSideInvariants {
         assertThat(before.epochFloor().isAfter(after.epochFloor()))
                 .as("epoch floor decreased: " + description)
                 .isFalse();
-        var persisted = before.epochFloor();
+        var persistedEpochFloor = before.epochFloor();
         for (var command : transition.commands()) {
             switch (command) {
-                case ReplicaCommand.PersistEpochFloor(var epochFloor) -> persisted = epochFloor;
+                case ReplicaCommand.PersistEpochFloor(var epochFloor) -> persistedEpochFloor = epochFloor;
                 case ReplicaCommand.Launch(var replicaId, _, _) -> {
                     assertThat(receivedAction(input))
                             .as(description)
@@ -55,7 +55,7 @@ public final class ServerSideInvariants {
                     assertThat(replicaId.epoch().isAfter(before.epochFloor()))
                             .as("epoch started twice: " + description)
                             .isTrue();
-                    assertThat(persisted)
+                    assertThat(persistedEpochFloor)
                             .as("epoch started before it was persisted: " + description)
                             .isEqualTo(replicaId.epoch());
                 }
@@ -65,7 +65,7 @@ public final class ServerSideInvariants {
                             .isInstanceOf(VmAction.PrepareSecondary.class);
                     assertThat(
                                     before.phase() instanceof Running
-                                            || (persisted.equals(replicaId.epoch())
+                                            || (persistedEpochFloor.equals(replicaId.epoch())
                                                     && replicaId
                                                             .epoch()
                                                             .isAfter(before.epochFloor())))
@@ -96,7 +96,7 @@ public final class ServerSideInvariants {
                     assertThat(isRetry || secondary.epoch().isAfter(before.epochFloor()))
                             .as("sync started twice: " + description)
                             .isTrue();
-                    assertThat(isRetry || persisted.equals(secondary.epoch()))
+                    assertThat(isRetry || persistedEpochFloor.equals(secondary.epoch()))
                             .as("sync started before its epoch was persisted: " + description)
                             .isTrue();
                 }
@@ -155,16 +155,16 @@ public final class ServerSideInvariants {
                 }
                 case ReplicaCommand.Terminate(var replicaId, _) ->
                         assertThat(
-                                        replicaId.epoch().isAfter(persisted)
+                                        replicaId.epoch().isAfter(persistedEpochFloor)
                                                 && !(before.phase() instanceof Running)
                                                 && !(input instanceof ReplicaInput.Discovered))
                                 .as("terminated before the epoch was persisted: " + description)
                                 .isFalse();
                 case ReplicaCommand.NotifyEntity(var report) ->
-                        checkReport(before, context, input, after, report, persisted);
+                        checkReport(before, context, input, after, report, persistedEpochFloor);
             }
         }
-        assertThat(persisted)
+        assertThat(persistedEpochFloor)
                 .as("persisted epoch floor differs from the state: " + description)
                 .isEqualTo(after.epochFloor());
     }
@@ -253,24 +253,24 @@ public final class ServerSideInvariants {
                             .isTrue();
                 }
                 case IncarnationCommand.Join(var incarnation, var cleanedUp) -> {
-                    boolean persisted =
+                    boolean isPersisted =
                             lastPersist
                                     .filter(write ->
                                             write.cleanedUp()
                                                     && write.incarnation().equals(incarnation))
                                     .isPresent();
-                    assertThat(!cleanedUp || persisted || isCleanedUp(before, incarnation))
+                    assertThat(!cleanedUp || isPersisted || isCleanedUp(before, incarnation))
                             .as("cleanup reported before it was persisted: " + description)
                             .isTrue();
                 }
                 case IncarnationCommand.SignOff(var incarnation) -> {
-                    boolean persisted =
+                    boolean isPersisted =
                             lastPersist
                                     .filter(write ->
                                             write.cleanedUp()
                                                     && write.incarnation().equals(incarnation))
                                     .isPresent();
-                    assertThat(persisted || isCleanedUp(before, incarnation))
+                    assertThat(isPersisted || isCleanedUp(before, incarnation))
                             .as(
                                     "shutdown announced before the cleanup was persisted: "
                                             + description)

@@ -236,9 +236,9 @@ class StateInputMatrixTest {
                 inputs.add(new VmInput.SyncConfirmed(replica, peer));
                 inputs.add(new VmInput.SyncFailed(replica, peer, "reason"));
                 inputs.add(new VmInput.PeerLost(replica, peer, "reason"));
-                inputs.add(new VmInput.HandOver(replica, peer, true));
+                inputs.add(new VmInput.SwitchoverReady(replica, peer, true));
                 inputs.add(
-                        new VmInput.SoloDone(
+                        new VmInput.SoloStarted(
                                 replica, peer, List.of(new VmInput.Timing("promoted", 7))));
             }
         }
@@ -295,12 +295,12 @@ class StateInputMatrixTest {
         return inputs;
     }
 
-    static Stream<VmState> eachVmState() {
+    static Stream<VmState> vmStateStream() {
         return vmStates().stream();
     }
 
     @ParameterizedTest
-    @MethodSource("eachVmState")
+    @MethodSource("vmStateStream")
     void handlesEveryInputInEveryVmState(VmState state) {
         for (var input : vmInputs()) {
             for (var context :
@@ -332,8 +332,8 @@ class StateInputMatrixTest {
     }
 
     @ParameterizedTest
-    @MethodSource("eachVmState")
-    void everyStateAwaitingReplyHasPendingActions(VmState state) {
+    @MethodSource("vmStateStream")
+    void hasPendingActionsUnlessAbsentOrFullyStopped(VmState state) {
         if (state instanceof VmState.Absent
                 || (state instanceof VmState.Stopped stopped
                         && stopped.vm().terminatingReplicas().isEmpty())) {

@@ -137,7 +137,7 @@ class WalkTest {
                         transitions.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
     }
 
-    private static VmInput randomDiskJobOrUndo(RandomGenerator random, VmState.Present state) {
+    private static VmInput randomDiskJobOrUndoRevert(RandomGenerator random, VmState.Present state) {
         var vm = state.vm();
         if (state instanceof VmState.Stopped && !vm.diskHistory().orphanedDisks().isEmpty()) {
             return new VmInput.UndoRevert(
@@ -214,7 +214,7 @@ class WalkTest {
             if (seed >= FIRST_DISK_JOB_SEED
                     && state instanceof VmState.Present present
                     && random.nextInt(6) == 0) {
-                input = randomDiskJobOrUndo(random, present);
+                input = randomDiskJobOrUndoRevert(random, present);
             }
             state = applyInput(state, randomContext(random), input, history, transitions);
         }
@@ -273,7 +273,7 @@ class WalkTest {
                         .isEqualTo(dev.belay.model.spec.ProtectionLevel.SYSTEM);
             }
             if (event instanceof VmEvent.StartGranted) {
-                assertThat(VmStateMachine.vm(next).shouldRun())
+                assertThat(VmStateMachine.vmOf(next).shouldRun())
                         .as("VM started after %s, so its desired state must be RUNNING", input)
                         .isTrue();
             }
@@ -359,7 +359,7 @@ class WalkTest {
                                     : Samples.INCARNATION_1,
                             s.vm().epoch().next());
             case VmState.Starting s -> new VmInput.ReplicaStarted(s.replicaId(), "", List.of());
-            case VmState.GoingSolo s -> new VmInput.SoloDone(s.winner(), s.loser(), List.of());
+            case VmState.GoingSolo s -> new VmInput.SoloStarted(s.winner(), s.loser(), List.of());
             case VmState.Stopping s ->
                     new VmInput.ReplicaGone(s.replicaId(), VmInput.Cause.STOPPED, "");
             case VmState.FailingOver s ->
@@ -496,7 +496,7 @@ class WalkTest {
         }
         boolean coinFlip = random.nextBoolean();
         return switch (random.nextInt(17)) {
-            case 16 -> new VmInput.HandOver(primary, secondary, true);
+            case 16 -> new VmInput.SwitchoverReady(primary, secondary, true);
             case 14 -> new VmInput.SyncCompleted(primary, secondary, List.of());
             case 15 -> new VmInput.SyncTimedOut(secondary.epoch());
             case 0 -> new VmInput.SetProtectionLevel(dev.belay.model.spec.ProtectionLevel.RESTART);
@@ -518,7 +518,7 @@ class WalkTest {
                             "reason");
             case 8 -> new VmInput.ReplicaHung(coinFlip ? primary : secondary, "reason");
             case 9 ->
-                    new VmInput.SoloDone(
+                    new VmInput.SoloStarted(
                             coinFlip ? primary : secondary,
                             coinFlip ? secondary : primary,
                             List.of());

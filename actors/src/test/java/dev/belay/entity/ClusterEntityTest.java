@@ -49,7 +49,7 @@ class ClusterEntityTest {
                 .reply();
     }
 
-    private static ClusterInput.Disarm disarm(Duration duration) {
+    private static ClusterInput.Disarm disarmRequest(Duration duration) {
         return new ClusterInput.Disarm(duration, "ada", "new switch");
     }
 
@@ -63,7 +63,7 @@ class ClusterEntityTest {
 
     @Test
     void rearmsWhenDisarmPeriodExpires() {
-        assertThat(ask(disarm(Duration.ofSeconds(1))))
+        assertThat(ask(disarmRequest(Duration.ofSeconds(1))))
                 .isInstanceOfSatisfying(
                         Reply.Done.class,
                         done ->
@@ -74,14 +74,14 @@ class ClusterEntityTest {
 
     @Test
     void rearmsAfterEntityRestart() {
-        ask(disarm(Duration.ofSeconds(1)));
+        ask(disarmRequest(Duration.ofSeconds(1)));
         entity.restart();
         awaitFailoverEnabled();
     }
 
     @Test
-    void restartedEntityPrefersCountdownToWallClock() {
-        ask(disarm(Duration.ofHours(1)));
+    void resumesCountdownAfterRestartInsteadOfUsingWallClock() {
+        ask(disarmRequest(Duration.ofHours(1)));
         countdownTimeLeft = Optional.of(Duration.ofMillis(200));
 
         entity.restart();
@@ -91,11 +91,11 @@ class ClusterEntityTest {
 
     @Test
     void allowsEarlyRearmAndRejectsExcessiveDuration() {
-        ask(disarm(Duration.ofHours(1)));
+        ask(disarmRequest(Duration.ofHours(1)));
         ask(new ClusterInput.Arm());
         assertThat(entity.getState()).isInstanceOf(ClusterState.FailoverEnabled.class);
 
-        assertThat(ask(disarm(Duration.ofDays(2)))).isInstanceOf(Reply.Refused.class);
+        assertThat(ask(disarmRequest(Duration.ofDays(2)))).isInstanceOf(Reply.Refused.class);
         assertThat(entity.getState()).isInstanceOf(ClusterState.FailoverEnabled.class);
     }
 }

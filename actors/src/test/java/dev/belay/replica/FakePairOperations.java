@@ -23,7 +23,7 @@ import java.util.function.BiConsumer;
  * vouching for it, that is, by confirming that the two are in sync.
  */
 final class FakePairOperations implements PairOperations {
-    volatile boolean grantsExtensions;
+    volatile boolean vouchesForPeers;
     final Map<ReplicaId, Long> extendedDeadlines = new ConcurrentHashMap<>();
 
     private static <T> CompletionStage<T> unsupported() {
@@ -87,7 +87,7 @@ final class FakePairOperations implements PairOperations {
 
     @Override
     public boolean vouchesFor(ReplicaId replica, ReplicaId peer) {
-        return grantsExtensions;
+        return vouchesForPeers;
     }
 
     @Override

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class LoadHistoryTest {
     private final LoadHistory history = new LoadHistory();
 
-    private void addReading(long second, boolean withVm, long freeBytes) {
+    private void addReading(long second, boolean includeVm, long freeBytes) {
         var counters =
                 new LoadHistory.Counters(
                         1, second / 4.0, 5, second, 2 * second, 3 * second, 4 * second);
@@ -26,7 +26,7 @@ class LoadHistoryTest {
                         NOW.plusSeconds(second),
                         second * 1_000_000_000,
                         counters,
-                        withVm ? Map.of(WEB, counters) : Map.of(),
+                        includeVm ? Map.of(WEB, counters) : Map.of(),
                         freeBytes,
                         1000));
     }

@@ -104,7 +104,7 @@ class PairHeartbeatsTest {
     @Test
     void ignoresExtensionRequestForOtherServerIncarnation() {
         var actor = spawnActor(Duration.ofSeconds(30));
-        operations.grantsExtensions = true;
+        operations.vouchesForPeers = true;
         var otherIncarnation =
                 new ReplicaId(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
         actor.tell(new PairHeartbeats.DeadlineExtensionRequest(PEER, otherIncarnation, 4));

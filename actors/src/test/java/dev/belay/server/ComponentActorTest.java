@@ -127,7 +127,7 @@ class ComponentActorTest {
      * times.
      */
     @Test
-    void waitsForSlowFirstPoll() throws InterruptedException {
+    void reportsNothingDuringSlowFirstPollIfNoComponentIsKnown() throws InterruptedException {
         var polls = new CountDownLatch(20);
         startActor(
                 FAST_POLL_INTERVAL,

@@ -36,7 +36,7 @@ class DrillActorTest {
         private final BlockingQueue<Duration> requestedDurations = new LinkedBlockingQueue<>();
 
         @Override
-        public CompletionStage<Optional<String>> checkPrerequisites() {
+        public CompletionStage<Optional<String>> findMissingPrerequisite() {
             return CompletableFuture.completedFuture(missingPrerequisite);
         }
 

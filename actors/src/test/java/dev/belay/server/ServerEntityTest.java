@@ -211,7 +211,7 @@ class ServerEntityTest {
 
     @Test
     void persistsFencingBeforeNotifyingVms() {
-        var result = serverEntity.runCommand(serverLost());
+        var result = serverEntity.runCommand(serverLostMessage());
 
         assertThat(result.event()).isInstanceOf(ServerEvent.FencingBegan.class);
         actionProbe.expectMessage(
@@ -228,7 +228,7 @@ class ServerEntityTest {
 
     @Test
     void waitsForLeaseExpiryAgainAfterEntityRestart() {
-        serverEntity.runCommand(serverLost());
+        serverEntity.runCommand(serverLostMessage());
         actionProbe.expectMessage(
                 new ServerAction.NotifyVm(
                         WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
@@ -251,7 +251,7 @@ class ServerEntityTest {
     void cancelsPendingPowerOffWhenServerRejoins() {
         hasFenceAgent = true;
         spawnWithLongLease();
-        serverEntity.runCommand(serverLost());
+        serverEntity.runCommand(serverLostMessage());
         assertThat(powerOffResult).isNotDone();
 
         serverEntity.runCommand(
@@ -302,7 +302,7 @@ class ServerEntityTest {
     void cancelsPendingPowerOffWhenEntityStops() {
         hasFenceAgent = true;
         spawnWithLongLease();
-        serverEntity.runCommand(serverLost());
+        serverEntity.runCommand(serverLostMessage());
         assertThat(powerOffResult).isNotDone();
 
         serverEntity.restart();
@@ -461,7 +461,7 @@ class ServerEntityTest {
         }
     }
 
-    private ServerEntity.Message serverLost() {
+    private ServerEntity.Message serverLostMessage() {
         return new ServerEntity.DeliverInput(
                 new ServerInput.Lost(
                         INCARNATION_1,

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 class SwitchoverTest {
     /**
      * Uses manual time so that the tests decide when a switchover completes. Otherwise a timer
-     * would complete it after one second, by sending {@code HandOver}.
+     * would complete it after one second, by sending {@code SwitchoverReady}.
      */
     private static final ActorTestKit KIT =
             ActorTestKit.create(
@@ -112,7 +112,7 @@ class SwitchoverTest {
         requestSwitchover();
         replies.expectNoMessage(Duration.ofMillis(20));
 
-        deliver(new VmInput.HandOver(primary, secondary, true));
+        deliver(new VmInput.SwitchoverReady(primary, secondary, true));
 
         assertThat(replies.receiveMessage())
                 .isInstanceOfSatisfying(
@@ -133,16 +133,16 @@ class SwitchoverTest {
 
         // The first handover is for a different pair, and the second was not requested by a user.
         // Neither triggers the reply.
-        deliver(new VmInput.HandOver(secondary, primary, true));
-        deliver(new VmInput.HandOver(primary, secondary, false));
+        deliver(new VmInput.SwitchoverReady(secondary, primary, true));
+        deliver(new VmInput.SwitchoverReady(primary, secondary, false));
         replies.expectNoMessage(Duration.ofMillis(20));
-        deliver(new VmInput.HandOver(primary, secondary, true));
+        deliver(new VmInput.SwitchoverReady(primary, secondary, true));
 
         assertRefused();
     }
 
     @Test
-    void refusesWhenPeerIsLostBeforeHandover() {
+    void refusesWhenPeerIsLostDuringSwitchover() {
         requestSwitchover();
 
         deliver(new VmInput.PeerLost(primary, secondary, "no heartbeat"));

@@ -51,11 +51,11 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
                                     FieldReader.toDisplayText(request.domain())));
         }
         var definition = virsh.definition(request.domain());
-        try (var domain = LockedDomain.lock(definition.uuid())) {
+        try (var lockedDomain = LockedDomain.lock(definition.uuid())) {
             var domainSpec = toValidatedSpec(virsh, definition);
             var retainedDisks =
                     new AdoptionDiskSelector(context, request.diskChoice())
-                            .resolve(domain, domainSpec);
+                            .resolve(lockedDomain, domainSpec);
             var transfer = new DiskTransfer(context);
             var spec = transfer.planDisks(domainSpec, request.mirror(), retainedDisks);
             context.conflictCheck().accept(spec);
@@ -73,7 +73,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
                 return "%s can be adopted as %s at level %s. Nothing was changed."
                         .formatted(request.domain(), spec.name(), levelName(spec));
             }
-            adopt(domain, spec, transfer, retainedDisks);
+            adopt(lockedDomain, spec, transfer, retainedDisks);
             boolean isMirrored = DiskTransfer.mirrorsGuestDisks(spec);
             context.warn(
                     "libvirt's own backups and snapshots do not work on an adopted VM. "
@@ -98,7 +98,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         }
         var name =
                 request.name()
-                        .or(() -> VmMapping.nameFor(definition.name()))
+                        .or(() -> VmMapping.closestValidName(definition.name()))
                         .orElseThrow(() ->
                                 LibvirtJobContext.refusal("Choose a name for the VM with --name."));
         if (context.hasVm(name)) {
@@ -144,7 +144,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
      * could have an outdated file at the same path, and no check would detect that.
      */
     private void warnAboutLocalDisks(VmSpec spec) throws IOException {
-        for (int index : DiskFiles.writableSharedIndexes(spec)) {
+        for (int index : DiskFiles.writableSharedDiskIndexes(spec)) {
             var file = DiskTransfer.pathOf(spec.disks().get(index));
             var fileSystemType = Files.getFileStore(file).type();
             if (Set.of("ext4", "xfs", "btrfs", "zfs").contains(fileSystemType)) {
@@ -181,7 +181,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
      * in the cluster.
      */
     private void adopt(
-            LockedDomain domain,
+            LockedDomain lockedDomain,
             VmSpec spec,
             DiskTransfer transfer,
             Optional<RetainedDisks> retainedDisks)
@@ -189,8 +189,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         var stagingDirectory = context.staging().reserveDirectory();
         boolean vmMayExist = false;
         try {
-            domain.claim(spec, false);
-            TrialStart.run(domain, spec, AdoptedVms.trialTpmLauncher(context.staging()));
+            lockedDomain.claim(spec, false);
+            TrialStart.run(lockedDomain, spec, AdoptedVms.trialTpmLauncher(context.staging()));
             // Check again, because someone may have started the domain before Belay's libvirt hook
             // began to block manual starts.
             requireShutOffWithoutSnapshots(Virsh.local());
@@ -209,7 +209,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             // despite the failure, and the periodic tasks handle any cleanup.
             if (!vmMayExist) {
                 Directories.delete(stagingDirectory);
-                domain.abandon();
+                lockedDomain.abandon();
             }
         }
     }

@@ -47,7 +47,7 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
         }
         if (choice.isPresent()) {
             var selectedDisks = select(candidates, choice.get());
-            selectedDisks.requireAllOriginalsIn(spec);
+            selectedDisks.requireMatchingDisksIn(spec);
             return Optional.of(selectedDisks);
         }
         if (removedDefinition.isPresent()

@@ -65,7 +65,7 @@ record DiskTransfer(LibvirtJobContext context) {
                         .map(domain ->
                                 new AdoptedDomain(
                                         domain.driver(),
-                                        domain.domain(),
+                                        domain.domainName(),
                                         domain.uuid(),
                                         domain.definition(),
                                         bytes)));
@@ -133,7 +133,7 @@ record DiskTransfer(LibvirtJobContext context) {
      */
     VmSpec copyToStaging(VmSpec spec, Path directory) throws IOException {
         var disks = new ArrayList<>(spec.disks());
-        runQueued(
+        runInBulkQueue(
                 spec,
                 () -> {
                     // Check again, because other jobs may have used the space while this job was
@@ -197,7 +197,7 @@ record DiskTransfer(LibvirtJobContext context) {
      * Runs the task when the server's queue of bulk jobs has a free slot. A task that copies
      * nothing but the small UEFI and TPM files runs immediately.
      */
-    void runQueued(VmSpec spec, Await.Step copyTask) throws IOException {
+    void runInBulkQueue(VmSpec spec, Await.Step copyTask) throws IOException {
         if (!mirrorsGuestDisks(spec)) {
             copyTask.run();
             return;

@@ -27,12 +27,12 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                             .flatMap(claim ->
                                     claim.externalEditWarning(context.localServer().value()))
                             .isEmpty()
-                    && definition.name().equals(adoptedDomain.domain())) {
+                    && definition.name().equals(adoptedDomain.domainName())) {
                 throw LibvirtJobContext.refusal(
                         "The definition was not edited on %s. Run this on the server where you edited it."
                                 .formatted(context.localServer()));
             }
-            if (!definition.name().equals(adoptedDomain.domain())) {
+            if (!definition.name().equals(adoptedDomain.domainName())) {
                 throw LibvirtJobContext.refusal(
                         "An adopted VM cannot be renamed. Restore its name with virsh domrename.");
             }

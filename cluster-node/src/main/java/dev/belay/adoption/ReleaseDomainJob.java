@@ -50,7 +50,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
             Path definitionFile;
             try {
                 new DiskTransfer(context)
-                        .runQueued(latestSpec, () -> copyToLibvirt(latestSpec, newFiles));
+                        .runInBulkQueue(latestSpec, () -> copyToLibvirt(latestSpec, newFiles));
                 xml = definition.xmlWithReplacedPaths(newFiles);
                 definitionFile = domain.saveDefinition("released", xml);
                 requireVmUnchanged();

@@ -49,7 +49,7 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
                         indexOfOriginal(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
     }
 
-    void requireAllOriginalsIn(VmSpec spec) {
+    void requireMatchingDisksIn(VmSpec spec) {
         if (originals.size() != orphanedDisks.disks().size()
                 || spec.disks().stream().filter(disk -> indexOfOriginal(disk) >= 0).count()
                         != originals.size()) {

@@ -23,7 +23,7 @@ import java.util.function.Function;
 public final class BackgroundVerification implements AutoCloseable {
     private static final long POLL_MILLIS = 100;
 
-    private final FutureTask<Optional<String>> result;
+    private final FutureTask<Optional<String>> task;
     private volatile ByteProgress latestProgress = new ByteProgress(0, 0);
     private volatile TimeMark lastProgressAt = TimeMark.now();
 
@@ -33,8 +33,8 @@ public final class BackgroundVerification implements AutoCloseable {
      * @param verification takes a progress listener and returns a description of the damage, if any
      */
     public BackgroundVerification(Function<Consumer<ByteProgress>, Optional<String>> verification) {
-        result = new FutureTask<>(() -> verification.apply(this::onProgress));
-        Threads.daemon("backup-check").start(result);
+        task = new FutureTask<>(() -> verification.apply(this::onProgress));
+        Threads.daemon("backup-check").start(task);
     }
 
     private void onProgress(ByteProgress progress) {
@@ -54,7 +54,7 @@ public final class BackgroundVerification implements AutoCloseable {
     public Optional<String> await(Consumer<ByteProgress> progressListener) throws IOException {
         while (true) {
             try {
-                return result.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
+                return task.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException _) {
                 if (lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
                     throw new HypervisorException(
@@ -72,6 +72,6 @@ public final class BackgroundVerification implements AutoCloseable {
 
     @Override
     public void close() {
-        result.cancel(true);
+        task.cancel(true);
     }
 }

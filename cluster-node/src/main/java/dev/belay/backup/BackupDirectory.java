@@ -109,7 +109,7 @@ public record BackupDirectory(Path path) {
      * identify the parent when the manifest is unreadable.
      */
     List<String> backingDirectories() throws IOException {
-        var names = new ArrayList<String>();
+        var directoryNames = new ArrayList<String>();
         for (var name : fileNames()) {
             var image = path.resolve(name);
             if (name.endsWith(".qcow2")
@@ -118,11 +118,11 @@ public record BackupDirectory(Path path) {
                     BACKING_FILE
                             .matcher(new String(in.readNBytes(QCOW_HEADER_BYTES), ISO_8859_1))
                             .results()
-                            .forEach(match -> names.add(match.group(1)));
+                            .forEach(match -> directoryNames.add(match.group(1)));
                 }
             }
         }
-        return names;
+        return directoryNames;
     }
 
     public Optional<BackupManifest.Origin> origin() {
@@ -217,15 +217,15 @@ public record BackupDirectory(Path path) {
      * disks also get explicit sizes. Otherwise, the VM would still need the images after its first
      * start, to determine those sizes.
      */
-    public ObjectNode specWithImagePaths(ObjectNode specification, Path pathOnServers) {
-        var spec = specification.deepCopy();
+    public ObjectNode specWithImagePaths(ObjectNode originalSpec, Path pathOnServers) {
+        var spec = originalSpec.deepCopy();
         for (var disk : backedUpDisks(spec)) {
-            var image = imageFileName(disk);
-            disk.put("image", pathOnServers.resolve(image).toString());
+            var imageName = imageFileName(disk);
+            disk.put("image", pathOnServers.resolve(imageName).toString());
             // Skip the "flash" disk, which is the UEFI variable store and has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
                     && disk.path("sizeMiB").asText("0").equals("0")) {
-                virtualSizeBytes(image)
+                virtualSizeBytes(imageName)
                         .ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
             }
         }
@@ -259,11 +259,11 @@ public record BackupDirectory(Path path) {
      * Returns the virtual size of an image in bytes; empty if the image is not a readable qcow2
      * file.
      */
-    public Optional<Long> virtualSizeBytes(String image) {
-        if (!Files.isRegularFile(path.resolve(image))) {
+    public Optional<Long> virtualSizeBytes(String imageName) {
+        if (!Files.isRegularFile(path.resolve(imageName))) {
             return Optional.empty();
         }
-        try (var file = new RandomAccessFile(path.resolve(image).toFile(), "r")) {
+        try (var file = new RandomAccessFile(path.resolve(imageName).toFile(), "r")) {
             boolean isQcow = file.readInt() == QCOW_MAGIC;
             file.seek(QCOW_SIZE_OFFSET);
             return Optional.of(file.readLong()).filter(_ -> isQcow);

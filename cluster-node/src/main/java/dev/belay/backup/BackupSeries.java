@@ -142,18 +142,18 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      * Removes older complete backups until {@code keepCount} are left. A backup is kept if another
      * backup depends on it.
      *
-     * @param completed the backup that was just completed; it is always kept
+     * @param newestBackup the backup that was just completed; it is always kept
      * @param directoriesInUse the directories whose files were needed by a VM when the backup began
      */
     public PruneResult prune(
-            BackupDirectory completed,
+            BackupDirectory newestBackup,
             int keepCount,
             Set<String> directoriesInUse,
             RemovalGuard guard)
             throws IOException {
         var newestOrigin =
-                matchingOrigin(completed)
-                        .orElseThrow(() -> new IOException(completed.path().toString()));
+                matchingOrigin(newestBackup)
+                        .orElseThrow(() -> new IOException(newestBackup.path().toString()));
         var warnings = new ArrayList<String>();
         var olderBackups = new ArrayList<NumberedBackup>();
         var unrelatedNames = new ArrayList<String>();
@@ -183,12 +183,12 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         }
         var removed = new ArrayList<String>();
 
-        var checksums = imageChecksums(completed);
+        var newestChecksums = imageChecksums(newestBackup);
         var duplicates =
                 olderBackups.stream()
                         .filter(candidate ->
                                 newestOrigin.series().equals(BackupOptions.DAILY.series())
-                                        && imageChecksums(candidate.backup()).equals(checksums))
+                                        && imageChecksums(candidate.backup()).equals(newestChecksums))
                         .collect(toSet());
         var childrenByParent = BackupChain.childrenByParent(target, vm);
         // Remove the newest first, so that every remaining backup still has its parent if pruning
@@ -235,9 +235,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     private static Map<String, Checksum> imageChecksums(BackupDirectory backup) {
-        var images = new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
-        images.remove(BackupDirectory.SPEC_FILE);
-        return images;
+        var checksumsByFile = new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
+        checksumsByFile.remove(BackupDirectory.SPEC_FILE);
+        return checksumsByFile;
     }
 
     /**
@@ -261,7 +261,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
             Map<String, Set<String>> childrenByParent) {
         try {
             BackupChain.requireUnused(backup, directoriesInUse);
-            if (hasForeignFiles(backup, backup.imageNames()::contains)) {
+            if (hasUnknownFiles(backup, backup.imageNames()::contains)) {
                 return Optional.of("it contains files that Belay did not write");
             }
             guard.remove(
@@ -278,7 +278,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         }
     }
 
-    private static boolean hasForeignFiles(BackupDirectory backup, Predicate<String> isImage)
+    private static boolean hasUnknownFiles(BackupDirectory backup, Predicate<String> isImage)
             throws IOException {
         return !backup.fileNames().stream()
                 .allMatch(
@@ -299,7 +299,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         for (var backup : BackupDirectory.listIn(target)) {
             if (backup.isUnfinished()
                     && matchingOrigin(backup).isPresent()
-                    && !hasForeignFiles(backup, file -> file.endsWith(".qcow2"))
+                    && !hasUnknownFiles(backup, file -> file.endsWith(".qcow2"))
                     && lastWritten(backup).plus(ABANDONED_AFTER).isBefore(now)) {
                 backup.delete();
                 removed.add(backup.name());

@@ -51,23 +51,23 @@ public record BackupVerification(Integrity result, List<String> problems) {
         var problems = new ArrayList<>(findMissingOrTruncatedFiles(backup));
         // Read the files disk by disk, newest image first. A concurrent incremental backup reads
         // them in the same order.
-        var files =
+        var checksumsByFile =
                 new TreeMap<Path, Checksum>(
                         Comparator.comparing(Path::getFileName)
                                 .thenComparing(Comparator.reverseOrder()));
         checksums(backup)
-                .forEach((name, checksum) -> files.put(backup.path().resolve(name), checksum));
+                .forEach((name, checksum) -> checksumsByFile.put(backup.path().resolve(name), checksum));
         if (problems.isEmpty()) {
             for (var ancestor : BackupChain.ancestors(backup)) {
                 checksums(ancestor)
                         .forEach((name, checksum) ->
-                                files.put(ancestor.path().resolve(name), checksum));
-                files.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
+                                checksumsByFile.put(ancestor.path().resolve(name), checksum));
+                checksumsByFile.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
             }
             var bytesReadListener =
                     Checksum.cumulativeProgress(
-                            files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
-            files.forEach((file, checksum) ->
+                            checksumsByFile.values().stream().mapToLong(Checksum::bytes).sum(), progress);
+            checksumsByFile.forEach((file, checksum) ->
                     resultCache
                             .computeIfAbsent(
                                     file, _ -> findMismatch(file, checksum, bytesReadListener))
@@ -79,7 +79,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                                                     problem))
                             .ifPresent(problems::add));
         }
-        var resultIfUndamaged = files.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
+        var resultIfUndamaged = checksumsByFile.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
         return new BackupVerification(
                 problems.isEmpty() ? resultIfUndamaged : Integrity.DAMAGED, List.copyOf(problems));
     }
@@ -129,14 +129,14 @@ public record BackupVerification(Integrity result, List<String> problems) {
                     .map(image -> image + " is missing or not a qcow2 image")
                     .toList();
         }
-        var files = backup.manifest().map(BackupManifest::files).orElse(Map.of());
-        if (!files.containsKey(BackupDirectory.SPEC_FILE)
-                || !files.keySet().containsAll(backup.imageNames())) {
+        var checksumsByFile = backup.manifest().map(BackupManifest::files).orElse(Map.of());
+        if (!checksumsByFile.containsKey(BackupDirectory.SPEC_FILE)
+                || !checksumsByFile.keySet().containsAll(backup.imageNames())) {
             return List.of(
                     BackupDirectory.MANIFEST_FILE + " is invalid or does not list all files");
         }
         var problems = new ArrayList<String>();
-        files.forEach((name, checksum) -> {
+        checksumsByFile.forEach((name, checksum) -> {
             var file = backup.path().resolve(name).toFile();
             if (!file.isFile()) {
                 problems.add(name + " is missing");
@@ -155,18 +155,18 @@ public record BackupVerification(Integrity result, List<String> problems) {
      */
     public static Optional<String> verifyImage(Path image, Consumer<ByteProgress> progress) {
         var backup = new BackupDirectory(image.resolveSibling(""));
-        var name = String.valueOf(image.getFileName());
+        var imageName = String.valueOf(image.getFileName());
         long totalBytes =
                 Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
-                        .flatMap(chainMember -> Stream.ofNullable(checksums(chainMember).get(name)))
+                        .flatMap(chainMember -> Stream.ofNullable(checksums(chainMember).get(imageName)))
                         .mapToLong(Checksum::bytes)
                         .sum();
         var bytesReadListener = Checksum.cumulativeProgress(totalBytes, progress);
-        return findMismatch(backup, name, bytesReadListener)
+        return findMismatch(backup, imageName, bytesReadListener)
                 .or(() ->
                         BackupChain.ancestors(backup).stream()
                                 .flatMap(chainMember ->
-                                        findMismatch(chainMember, name, bytesReadListener)
+                                        findMismatch(chainMember, imageName, bytesReadListener)
                                                 .map(problem ->
                                                         ancestorProblem(chainMember, problem))
                                                 .stream())
@@ -174,15 +174,15 @@ public record BackupVerification(Integrity result, List<String> problems) {
     }
 
     private static Optional<String> findMismatch(
-            BackupDirectory backup, String name, LongConsumer progress) {
+            BackupDirectory backup, String name, LongConsumer bytesReadListener) {
         return Optional.ofNullable(checksums(backup).get(name))
-                .flatMap(checksum -> findMismatch(backup.path().resolve(name), checksum, progress));
+                .flatMap(checksum -> findMismatch(backup.path().resolve(name), checksum, bytesReadListener));
     }
 
     private static Optional<String> findMismatch(
-            Path file, Checksum expected, LongConsumer progress) {
+            Path file, Checksum expected, LongConsumer bytesReadListener) {
         try {
-            return Checksum.of(file, progress).equals(expected)
+            return Checksum.of(file, bytesReadListener).equals(expected)
                     ? Optional.empty()
                     : Optional.of(file.getFileName() + " does not match its checksum");
         } catch (IOException e) {

@@ -37,8 +37,8 @@ public final class BackupWriter {
     private static final Logger LOG = LoggerFactory.getLogger(BackupWriter.class);
 
     private final BackupParameters parameters;
-    private final Path path;
-    private final BackupDirectory unfinished;
+    private final Path finalPath;
+    private final BackupDirectory unfinishedBackup;
     private final String vm;
     private final Instant createdAt = Instant.now();
 
@@ -70,11 +70,11 @@ public final class BackupWriter {
                 context.map(backupContext ->
                         new BackupSeries(requestedPath.resolveSibling(""), vm, backupContext));
 
-        path = reserveDirectory(requestedPath);
-        unfinished = new BackupDirectory(unfinishedPath(path));
+        finalPath = reserveDirectory(requestedPath);
+        unfinishedBackup = new BackupDirectory(unfinishedPath(finalPath));
         origin = series.map(BackupSeries::unnumberedOrigin);
         try {
-            unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+            unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         } catch (IOException e) {
             discard();
             throw e;
@@ -85,7 +85,7 @@ public final class BackupWriter {
         return new BackupManifest(
                 BackupManifest.FORMAT,
                 vm,
-                String.valueOf(path.getFileName()),
+                String.valueOf(finalPath.getFileName()),
                 createdAt.toString(),
                 origin,
                 files,
@@ -99,7 +99,7 @@ public final class BackupWriter {
     public void assignSequenceNumber() throws IOException {
         if (series.isPresent()) {
             origin = Optional.of(series.get().nextOrigin());
-            unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+            unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         }
     }
 
@@ -114,7 +114,7 @@ public final class BackupWriter {
                         : Optional.empty();
         // Record the parent in the manifest now, so that no other server prunes the parent while
         // this backup reads it.
-        unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+        unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
     }
 
     /**
@@ -160,32 +160,32 @@ public final class BackupWriter {
      */
     private static Path reserveDirectory(Path requestedPath) throws IOException {
         for (int n = 1; ; n++) {
-            var path = n == 1 ? requestedPath : Path.of(requestedPath + "-" + n);
+            var candidate = n == 1 ? requestedPath : Path.of(requestedPath + "-" + n);
             try {
-                if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+                if (!Files.exists(candidate, LinkOption.NOFOLLOW_LINKS)) {
                     Files.createDirectory(
-                            unfinishedPath(path),
+                            unfinishedPath(candidate),
                             PosixFilePermissions.asFileAttribute(
                                     PosixFilePermissions.fromString("rwx------")));
-                    return path;
+                    return candidate;
                 }
             } catch (FileAlreadyExistsException _) {
-                LOG.debug("Another backup is being written to {}", path);
+                LOG.debug("Another backup is being written to {}", candidate);
             }
         }
     }
 
-    private static Path unfinishedPath(Path path) {
-        return Path.of(path + BackupDirectory.UNFINISHED_SUFFIX);
+    private static Path unfinishedPath(Path finalPath) {
+        return Path.of(finalPath + BackupDirectory.UNFINISHED_SUFFIX);
     }
 
     /** Returns the final path of the backup. */
-    public Path path() {
-        return path;
+    public Path finalPath() {
+        return finalPath;
     }
 
     public Path imagePath(String disk) {
-        return unfinished.path().resolve(disk + ".qcow2");
+        return unfinishedBackup.path().resolve(disk + ".qcow2");
     }
 
     /**
@@ -194,7 +194,7 @@ public final class BackupWriter {
      */
     public void touch() {
         var _ =
-                unfinished
+                unfinishedBackup
                         .path()
                         .resolve(BackupDirectory.MANIFEST_FILE)
                         .toFile()
@@ -207,10 +207,10 @@ public final class BackupWriter {
                 removedBackups.addAll(
                         series.get()
                                 .removeAbandoned(
-                                        Files.getLastModifiedTime(unfinished.path()).toInstant()));
+                                        Files.getLastModifiedTime(unfinishedBackup.path()).toInstant()));
             }
         } catch (IOException e) {
-            LOG.warn("Cannot remove unfinished backups next to {}", path, e);
+            LOG.warn("Cannot remove unfinished backups next to {}", finalPath, e);
         }
     }
 
@@ -221,26 +221,26 @@ public final class BackupWriter {
     public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress)
             throws IOException {
         var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
-        unfinished.writeJson(BackupDirectory.SPEC_FILE, unfinished.specWithImagePaths(spec, path));
+        unfinishedBackup.writeJson(BackupDirectory.SPEC_FILE, unfinishedBackup.specWithImagePaths(spec, finalPath));
         var files =
                 Stream.concat(
-                                unfinished.imageNames().stream(),
+                                unfinishedBackup.imageNames().stream(),
                                 Stream.of(BackupDirectory.SPEC_FILE))
-                        .map(unfinished.path()::resolve)
+                        .map(unfinishedBackup.path()::resolve)
                         .toList();
-        var blockListener =
+        var progressListener =
                 Checksum.cumulativeProgress(
                         files.stream().mapToLong(file -> file.toFile().length()).sum(), progress);
         var checksums = new HashMap<String, Checksum>();
         for (var file : files) {
             DurableFile.force(file);
-            checksums.put(file.getFileName().toString(), Checksum.of(file, blockListener));
+            checksums.put(file.getFileName().toString(), Checksum.of(file, progressListener));
         }
-        unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredSizeBytes));
-        DurableFile.force(unfinished.path().resolve(BackupDirectory.MANIFEST_FILE));
-        DurableFile.force(unfinished.path());
-        Files.move(unfinished.path(), path, StandardCopyOption.ATOMIC_MOVE);
-        DurableFile.force(path.resolveSibling(""));
+        unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredSizeBytes));
+        DurableFile.force(unfinishedBackup.path().resolve(BackupDirectory.MANIFEST_FILE));
+        DurableFile.force(unfinishedBackup.path());
+        Files.move(unfinishedBackup.path(), finalPath, StandardCopyOption.ATOMIC_MOVE);
+        DurableFile.force(finalPath.resolveSibling(""));
     }
 
     /**
@@ -256,7 +256,7 @@ public final class BackupWriter {
                 var pruned =
                         series.orElseThrow()
                                 .prune(
-                                        new BackupDirectory(path),
+                                        new BackupDirectory(finalPath),
                                         parameters.keepCount(),
                                         parameters.protectedDirectories(),
                                         guard);
@@ -266,18 +266,18 @@ public final class BackupWriter {
                 warnings.add("older backups were not removed: cannot read " + e.getMessage());
             }
         }
-        removedBackups.forEach(name -> LOG.info("Removed backup {}", path.resolveSibling(name)));
+        removedBackups.forEach(name -> LOG.info("Removed backup {}", finalPath.resolveSibling(name)));
         return new BackupSeries.PruneResult(List.copyOf(removedBackups), warnings);
     }
 
     /** Deletes the files written so far, unless the backup is complete. */
     public void discard() {
         try {
-            if (Files.isDirectory(unfinished.path())) {
-                unfinished.delete();
+            if (Files.isDirectory(unfinishedBackup.path())) {
+                unfinishedBackup.delete();
             }
         } catch (IOException e) {
-            LOG.warn("Cannot remove {}", unfinished.path(), e);
+            LOG.warn("Cannot remove {}", unfinishedBackup.path(), e);
         }
     }
 }

@@ -60,7 +60,7 @@ public final class LocalBackupStore implements BackupStore {
     @Override
     public CompletionStage<List<ListedBackup>> list(
             VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories) {
-        var ids = List.of(spaceSeparatedVmIds.split(" ", -1));
+        var vmIds = List.of(spaceSeparatedVmIds.split(" ", -1));
         return runInBackground(() -> {
             var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
             for (var target : targetDirectories) {
@@ -74,7 +74,7 @@ public final class LocalBackupStore implements BackupStore {
                         backup.manifest()
                                 .filter(manifest ->
                                         manifest.origin()
-                                                .filter(origin -> ids.contains(origin.vmId()))
+                                                .filter(origin -> vmIds.contains(origin.vmId()))
                                                 .isPresent())
                                 .ifPresent(manifest -> backups.add(Map.entry(backup, manifest)));
                     }
@@ -140,7 +140,7 @@ public final class LocalBackupStore implements BackupStore {
                                                 BackupVerification.verify(backup, progress)
                                                         .problems()))
                                 .filter(text -> !text.isEmpty()))) {
-            var damage = verification.await(bytes -> job.reportBytes(bytes.done(), bytes.total()));
+            var damage = verification.await(update -> job.reportBytes(update.doneBytes(), update.totalBytes()));
             if (damage.isPresent()) {
                 throw new IOException(
                         "%s is damaged: %s. Nothing was changed."

@@ -17,11 +17,11 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
      * A suggestion for unknown subcommands of a command group.
      *
-     * @param foreignNames the unsupported names that trigger this suggestion, separated by spaces
+     * @param triggerNames the unsupported names that trigger this suggestion, separated by spaces
      * @param replacement the equivalent subcommand, or a full sentence if there is no equivalent. A
      *     value that contains "belay " is treated as a sentence.
      */
-    private record Suggestion(String group, String foreignNames, String replacement) {}
+    private record Suggestion(String group, String triggerNames, String replacement) {}
 
     private static final List<Suggestion> SUGGESTIONS =
             List.of(
@@ -114,7 +114,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
         return SUGGESTIONS.stream()
                 .filter(suggestion -> suggestion.group().equals(commandLine.getCommandName()))
                 .filter(suggestion ->
-                        List.of(suggestion.foreignNames().split(" "))
+                        List.of(suggestion.triggerNames().split(" "))
                                 .contains(unknownCommand.toLowerCase(Locale.ROOT)))
                 .map(Suggestion::replacement)
                 .filter(replacement ->

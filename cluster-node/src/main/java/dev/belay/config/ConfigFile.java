@@ -30,7 +30,7 @@ public record ConfigFile(
         NodeDirectory nodeDirectory,
         Optional<SavedMembers> savedMembers,
         FenceAgents fenceAgents,
-        Endpoint endpoint) {
+        Endpoint apiEndpoint) {
     private static final String DEFAULTS_RESOURCE = "belay-defaults.conf";
 
     /** The line ending of classic Mac OS, which HOCON treats as a space. */
@@ -158,14 +158,14 @@ public record ConfigFile(
             var agents =
                     FenceAgents.read(
                             config, nodes, nodeListReader.savedMembers().isEmpty(), errors);
-            var endpoint = EndpointSettings.read(config, errors);
+            var apiEndpoint = EndpointSettings.read(config, errors);
             if (errors.isEmpty()) {
                 return new ConfigFile(
                         config,
                         nodes.orElseThrow(),
                         nodeListReader.savedMembers(),
                         agents,
-                        endpoint.orElseThrow());
+                        apiEndpoint.orElseThrow());
             }
         } catch (ConfigException e) {
             // If an error has already been recorded, skip this exception. It may only be a

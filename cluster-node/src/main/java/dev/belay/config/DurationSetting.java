@@ -28,7 +28,7 @@ record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
     }
 
     /** Returns a setting type for durations of minutes or hours. */
-    static DurationSetting typicallyHours() {
+    static DurationSetting typicallyMinutesOrHours() {
         return new DurationSetting(1000, true);
     }
 

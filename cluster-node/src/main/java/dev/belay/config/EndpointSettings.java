@@ -34,7 +34,7 @@ final class EndpointSettings {
     static Optional<Endpoint> read(Config config, ConfigErrors errors) {
         var reader = new EndpointSettings(config, errors);
         var token = reader.configuredFile(TOKEN_FILE).flatMap(reader::readToken);
-        var tls = reader.readTlsContext();
+        var tlsContext = reader.readTlsContext();
         if (errors.isEmpty() && config.getBoolean(ALLOW_REMOTE) && token.isEmpty()) {
             errors.add(
                     config,
@@ -47,7 +47,7 @@ final class EndpointSettings {
                                 HostAddress.withoutBrackets(config.getString(ADDRESS)),
                                 config.getInt(PORT),
                                 new SharedTokenAuth(token),
-                                tls))
+                                tlsContext))
                 : Optional.empty();
     }
 

@@ -82,10 +82,10 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
     }
 
     /** Unknown names are not errors in themselves, because a server may have left the cluster. */
-    private static List<String> findUnknownServers(ConfigObject agents, NodeDirectory nodes) {
+    private static List<String> findUnknownServers(ConfigObject agents, NodeDirectory directory) {
         return agents.keySet().stream()
                 .filter(name ->
-                        nodes.nodes().stream().noneMatch(node -> node.name().value().equals(name)))
+                        directory.nodes().stream().noneMatch(node -> node.name().value().equals(name)))
                 .sorted()
                 .toList();
     }
@@ -95,10 +95,10 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
             Config config,
             ConfigObject agents,
             List<String> unknownServers,
-            NodeDirectory nodes,
+            NodeDirectory directory,
             ConfigErrors errors) {
         var serversWithoutAgent =
-                nodes.servers().stream()
+                directory.servers().stream()
                         .map(Node::name)
                         .map(ServerName::value)
                         .filter(server -> !agents.containsKey(server))

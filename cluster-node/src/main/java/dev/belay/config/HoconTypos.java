@@ -129,12 +129,12 @@ final class HoconTypos {
             syntaxErrors.add(separatorLine, missingValueMessage());
         }
         endEntry();
-        boolean isList = token.isSymbol("]");
+        boolean closesList = token.isSymbol("]");
         if (openBrackets.isEmpty()) {
             syntaxErrors.add(token.lineNumber(), "unmatched %s".formatted(token.text()));
             return;
         }
-        if (openBrackets.peek().isList() != isList) {
+        if (openBrackets.peek().isList() != closesList) {
             syntaxErrors.add(
                     openBrackets.peek().line(),
                     "unclosed %s".formatted(openBrackets.peek().symbol()));

@@ -74,7 +74,7 @@ final class KnownKeys {
         register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");
         register(SettingType.onOrOff(), "detour.allowed", "lease.change-terms", "qemu.confine");
         register(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
-        register(DurationSetting.typicallyHours(), "calm.cool-down");
+        register(DurationSetting.typicallyMinutesOrHours(), "calm.cool-down");
         register(
                 DurationSetting.typicallySeconds(),
                 "calm.freeze-window",

@@ -74,7 +74,7 @@ public record MailAccount(
     }
 
     /** Checks that the mail settings are consistent with each other. */
-    static void check(Config config, ConfigErrors errors) {
+    static void checkConsistency(Config config, ConfigErrors errors) {
         if (!Stream.of("to", "server", "tls").allMatch(key -> isSettingValid(config, key))) {
             return; // KeyCheck has already reported the invalid value.
         }

@@ -38,13 +38,13 @@ record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
         }
     }
 
-    Optional<String> findProblem(NodeDirectory directory) {
-        var self = directory.selfNode();
-        if (directory.nodes().size() == 1 || hasLiteralIp(self) || !resolvesToLoopback(self)) {
+    Optional<String> findProblem(NodeDirectory nodeDirectory) {
+        var self = nodeDirectory.selfNode();
+        if (nodeDirectory.nodes().size() == 1 || hasLiteralIp(self) || !resolvesToLoopback(self)) {
             return Optional.empty();
         }
         boolean isSingleMachineCluster =
-                directory.nodes().stream().allMatch(this::resolvesToLoopback);
+                nodeDirectory.nodes().stream().allMatch(this::resolvesToLoopback);
         return isSingleMachineCluster
                 ? Optional.empty()
                 : Optional.of(

@@ -80,7 +80,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
             return Optional.empty();
         }
         return Optional.of(
-                new NodeDirectory(saved.self(), SavedMembers.toNodes(saved.nodes(), port())));
+                new NodeDirectory(saved.self(), SavedMembers.toNodes(saved.nodes(), clusterPort())));
     }
 
     /**
@@ -176,7 +176,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 new ServerName(fields.getOrDefault(NAME, "")),
                 Role.valueOf(fields.getOrDefault(ROLE, "").toUpperCase(Locale.ROOT)),
                 HostAddress.withBrackets(fields.getOrDefault(ADDRESS, "")),
-                port(),
+                clusterPort(),
                 !nodeConfig.hasPath(VOTER) || nodeConfig.getBoolean(VOTER),
                 fields.getOrDefault(API, ""));
     }
@@ -185,7 +185,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
      * Returns the cluster port, or 0 if the setting is invalid. {@link KeyCheck} reports that
      * error.
      */
-    private int port() {
+    private int clusterPort() {
         try {
             return config.getInt("belay.cluster.port");
         } catch (ConfigException _) {

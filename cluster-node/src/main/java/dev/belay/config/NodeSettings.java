@@ -58,7 +58,7 @@ public final class NodeSettings {
      * Returns the default settings of a standalone server. They are used to inspect a machine that
      * has no configuration file yet.
      */
-    public static NodeSettings unconfigured() {
+    public static NodeSettings standaloneDefaults() {
         return new NodeSettings(ConfigFile.standaloneDefaults());
     }
 
@@ -295,7 +295,7 @@ public final class NodeSettings {
     }
 
     public Endpoint httpEndpoint() {
-        return file.endpoint();
+        return file.apiEndpoint();
     }
 
     /**

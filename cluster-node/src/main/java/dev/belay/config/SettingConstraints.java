@@ -40,7 +40,7 @@ record SettingConstraints(Config config, ConfigErrors errors) {
                         this::checkElectionTimeouts,
                         this::checkHeartbeatTimeouts,
                         this::checkCheckpointDelays,
-                        () -> MailAccount.check(config, errors))
+                        () -> MailAccount.checkConsistency(config, errors))
                 .forEach(SettingConstraints::runIgnoringInvalidValues);
     }
 

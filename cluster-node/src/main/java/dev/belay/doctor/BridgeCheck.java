@@ -40,10 +40,10 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
 
     @Override
     public List<Finding> run() {
-        return evaluateBridges(readView(), SpanningTree::timeUntilForwarding);
+        return evaluateBridges(readBridgeView(), SpanningTree::timeUntilForwarding);
     }
 
-    private BridgeView readView() {
+    private BridgeView readBridgeView() {
         try {
             return new BridgeView(
                     LinkTable.read(READ_TIMEOUT),
@@ -59,7 +59,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
 
     /** Returns the bridges with at least one NIC through which clients may be reachable. */
     Set<String> clientFacingBridges() {
-        var view = readView();
+        var view = readBridgeView();
         return view.bridgeNames().stream()
                 .filter(name ->
                         view.link(name)
@@ -83,7 +83,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
                         .toList();
         if (bridges.isEmpty()) {
             return List.of(
-                    Finding.broken(
+                    Finding.bad(
                             SUBJECT,
                             "No bridge found, so VMs have no network.",
                             CREATE_BRIDGE_REMEDY));
@@ -100,7 +100,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
             var bridgeNames = bridgesWithoutNic.stream().map(Link::name).collect(joining(", "));
             findings.add(
                     findings.isEmpty()
-                            ? Finding.broken(
+                            ? Finding.bad(
                                     SUBJECT,
                                     "No NIC is attached to %s, so clients cannot reach any VM."
                                             .formatted(bridgeNames),
@@ -116,7 +116,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
         var subject = SUBJECT + " " + bridge.name();
         var uplink = view.uplink(bridge.name());
         if (uplink.health() == Health.FAILED) {
-            return Finding.broken(
+            return Finding.bad(
                     subject,
                     "Clients cannot reach VMs through this bridge: %s.".formatted(uplink.reason()),
                     "Check the cable and bring the NIC up: ip link set %s up"

@@ -26,14 +26,14 @@ record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
         if (!ServerFirewall.filtersBridgedTraffic()) {
             return List.of();
         }
-        var listing = ServerFirewall.listRuleset();
-        return listing.isSuccess()
-                ? evaluateRules(listing.output(), bridges.get())
+        var ruleset = ServerFirewall.listRuleset();
+        return ruleset.isSuccess()
+                ? evaluateRules(ruleset.output(), bridges.get())
                 : List.of(
                         Finding.unknown(
                                 SUBJECT,
                                 "The firewall filters VM traffic, but its rules cannot be listed: %s."
-                                        .formatted(listing.errorMessage()),
+                                        .formatted(ruleset.errorMessage()),
                                 "Run as root."));
     }
 
@@ -45,7 +45,7 @@ record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
     }
 
     private static Finding droppedTrafficFinding(String table) {
-        return Finding.broken(
+        return Finding.bad(
                 SUBJECT,
                 "The firewall drops bridged traffic (table %s in nft list ruleset), so clients cannot reach VMs on this server."
                         .formatted(table),

@@ -103,13 +103,13 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
     static Finding evaluate(Node node, Map<Integer, PortStatus> statuses, int replicaLivenessPort) {
         var subject = "node " + node.name();
         if (statuses.containsValue(PortStatus.UNRESOLVED)) {
-            return Finding.broken(
+            return Finding.bad(
                     subject,
                     "Cannot resolve host name %s.".formatted(node.address()),
                     "Use the node's IP address in belay.cluster.nodes.");
         }
         if (statuses.containsValue(PortStatus.LOOPBACK)) {
-            return Finding.broken(
+            return Finding.bad(
                     subject,
                     "Host name %s resolves to a loopback address on this machine."
                             .formatted(node.address()),
@@ -117,7 +117,7 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
         }
         var unresponsivePorts = portsWithStatus(PortStatus.NO_RESPONSE, statuses);
         if (unresponsivePorts.size() == statuses.size()) {
-            return Finding.broken(
+            return Finding.bad(
                     subject,
                     "No response from %s. The machine is off or disconnected, or a firewall is dropping all traffic."
                             .formatted(node.address()),
@@ -126,7 +126,7 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                             + ").");
         }
         if (!unresponsivePorts.isEmpty()) {
-            return Finding.broken(
+            return Finding.bad(
                     subject,
                     "A firewall is dropping traffic to %s, port %s."
                             .formatted(node.address(), formatPorts(unresponsivePorts)),
@@ -143,7 +143,7 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                         .anyMatch(entry ->
                                 entry.getKey() != replicaLivenessPort
                                         && entry.getValue() == PortStatus.OPEN)
-                ? Finding.broken(
+                ? Finding.bad(
                         subject,
                         "Running, but refusing connections on port %s."
                                 .formatted(formatPorts(refusedPorts)),

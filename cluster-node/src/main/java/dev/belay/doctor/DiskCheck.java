@@ -51,7 +51,7 @@ final class DiskCheck implements Check {
 
     @Override
     public Finding timeoutFinding() {
-        return Finding.broken(
+        return Finding.bad(
                 SUBJECT,
                 "A small write to %s timed out. The disk is hung or extremely slow."
                         .formatted(
@@ -93,7 +93,7 @@ final class DiskCheck implements Check {
      * the disk is mounted.
      */
     static Finding notMountedFinding(Path directory, Path mount) {
-        return Finding.broken(
+        return Finding.bad(
                 SUBJECT + " " + directory,
                 "%s is listed in /etc/fstab but not mounted, so the node and VM data stored there is unavailable."
                         .formatted(mount),
@@ -156,7 +156,7 @@ final class DiskCheck implements Check {
     static Finding evaluate(Measurement measurement, boolean isRoot) {
         var subject = SUBJECT + " " + measurement.directory();
         if (measurement.freeBytes() < MIN_FREE_BYTES) {
-            return Finding.broken(
+            return Finding.bad(
                     subject,
                     "The disk is full (%d MiB free).".formatted(measurement.freeBytes() >> 20),
                     "Free up space, or set %s to another directory."
@@ -164,7 +164,7 @@ final class DiskCheck implements Check {
         }
         if (measurement.writeLatency().isEmpty()) {
             return isRoot
-                    ? Finding.broken(
+                    ? Finding.bad(
                             subject,
                             "The directory is not writable.",
                             "Mount the disk read-write, or set %s to another directory."

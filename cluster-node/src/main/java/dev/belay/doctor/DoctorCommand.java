@@ -135,7 +135,7 @@ public final class DoctorCommand implements Callable<Integer> {
         checks.add(new LocalPortCheck(context));
         if (context.isConfigured()) {
             checks.add(localNodeCheck);
-            addRemoteChecks(checks, context, localNodeCheck::isRunning);
+            addRemoteChecks(checks, context, localNodeCheck::mayBeRunning);
         }
         return checks;
     }

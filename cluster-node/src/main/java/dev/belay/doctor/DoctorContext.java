@@ -58,7 +58,7 @@ record DoctorContext(
     }
 
     /** Reads the configuration. Uses the defaults if the file is missing, unreadable or invalid. */
-    static DoctorContext read(Path file, boolean isUserSpecified) {
+    static DoctorContext read(Path file, boolean isExplicitPath) {
         if (Files.notExists(file)) {
             var description =
                     "%s does not exist, so only the general server requirements are checked."
@@ -68,8 +68,8 @@ record DoctorContext(
                             + Manual.pagePath("install.md")
                             + ", then try again.";
             return withDefaults(
-                    isUserSpecified
-                            ? Finding.broken(SUBJECT, description, "Specify an existing file.")
+                    isExplicitPath
+                            ? Finding.bad(SUBJECT, description, "Specify an existing file.")
                             : Finding.unknown(SUBJECT, description, remedy));
         }
         if (!Files.isReadable(file)) {
@@ -92,7 +92,7 @@ record DoctorContext(
         var configFindings = new ArrayList<Finding>();
         for (var error : errors) {
             configFindings.add(
-                    Finding.broken(
+                    Finding.bad(
                             SUBJECT,
                             "Error in %s, %s%s"
                                     .formatted(file, error, error.endsWith("?") ? "" : "."),
@@ -121,7 +121,7 @@ record DoctorContext(
     }
 
     private static DoctorContext withDefaults(Finding... configFindings) {
-        return of(NodeSettings.unconfigured(), false, List.of(configFindings));
+        return of(NodeSettings.standaloneDefaults(), false, List.of(configFindings));
     }
 
     private static DoctorContext of(

@@ -65,12 +65,12 @@ final class FencingCheck implements Check {
         var errorsByServer = new TreeMap<String, String>();
         long deadlineNanos = System.nanoTime() + TOTAL_TIMEOUT.toNanos();
         for (var agent : agents.entrySet()) {
-            var remaining = Duration.ofNanos(deadlineNanos - System.nanoTime());
-            if (!remaining.isPositive()) {
+            var remainingTime = Duration.ofNanos(deadlineNanos - System.nanoTime());
+            if (!remainingTime.isPositive()) {
                 break;
             }
             try {
-                var result = agentCheck.test(agent.getValue(), remaining);
+                var result = agentCheck.test(agent.getValue(), remainingTime);
                 if (result.wasTested()) {
                     errorsByServer.put(agent.getKey(), result.error().orElse(""));
                 }

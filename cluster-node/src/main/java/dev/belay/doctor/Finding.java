@@ -45,7 +45,7 @@ record Finding(String subject, Verdict verdict, String description, String remed
         return new Finding(subject, Verdict.POOR, description, remedy);
     }
 
-    static Finding broken(String subject, String description, String remedy) {
+    static Finding bad(String subject, String description, String remedy) {
         return new Finding(subject, Verdict.BAD, description, remedy);
     }
 

@@ -39,7 +39,7 @@ final class KernelVersionCheck implements Check {
                 Integer.parseInt(matcher.group(1)) * 100
                         + Math.min(99, Integer.parseInt(matcher.group(2)));
         if (version < MIN_VERSION) {
-            return Finding.broken(
+            return Finding.bad(
                     SUBJECT,
                     "Linux %s is too old. VMs require at least 4.5.".formatted(release),
                     "Upgrade to Linux 6.1 or newer.");

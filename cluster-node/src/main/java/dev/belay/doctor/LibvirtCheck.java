@@ -21,8 +21,8 @@ record LibvirtCheck(String server) implements Check {
     /** Each adopted VM is recorded on this server as a {@link DomainClaim}. */
     @Override
     public List<Finding> run() {
-        var adoptedVms = DomainClaim.readAll();
-        if (!Virsh.isInstalled() && adoptedVms.isEmpty()) {
+        var claims = DomainClaim.readAll();
+        if (!Virsh.isInstalled() && claims.isEmpty()) {
             return List.of();
         }
         var findings = new ArrayList<Finding>();
@@ -34,33 +34,33 @@ record LibvirtCheck(String server) implements Check {
                             "libvirt %s is responding; %d of its VMs are adopted."
                                     .formatted(
                                             virsh.requireSupportedVersion(false),
-                                            adoptedVms.size())));
+                                            claims.size())));
         } catch (HypervisorException e) {
             return List.of(cannotRunVmsFinding(String.valueOf(e.getMessage())));
         }
-        if (!adoptedVms.isEmpty() && !new LibvirtHook(virsh).isInstalled()) {
+        if (!claims.isEmpty() && !new LibvirtHook(virsh).isInstalled()) {
             findings.add(
-                    Finding.broken(
+                    Finding.bad(
                             subject(),
                             new LibvirtHook(virsh).file()
                                     + " is missing or altered, so an adopted VM could be started twice.",
                             "Start the node, which reinstalls it."));
         }
-        for (var adoptedVm : adoptedVms) {
-            TrialStart.lastFailure(adoptedVm.uuid())
+        for (var claim : claims) {
+            TrialStart.lastFailure(claim.uuid())
                     .ifPresent(reason ->
                             findings.add(
-                                    Finding.broken(
+                                    Finding.bad(
                                             subject(),
-                                            "This server cannot start " + adoptedVm.vmName() + ".",
+                                            "This server cannot start " + claim.vmName() + ".",
                                             reason)));
-            adoptedVm
+            claim
                     .externalEditWarning(server)
                     .ifPresent(warning ->
                             findings.add(
                                     Finding.degraded(
                                             subject(),
-                                            adoptedVm.vmName() + " was edited in libvirt.",
+                                            claim.vmName() + " was edited in libvirt.",
                                             warning)));
         }
         return findings;

@@ -73,7 +73,7 @@ final class LocalNodeCheck implements Check {
      * Returns false if the connection to the node's API was refused. Always returns true for an
      * HTTPS API, which is not contacted.
      */
-    boolean isRunning() {
+    boolean mayBeRunning() {
         return !(queryOnce() instanceof QueryResult.NotRunning);
     }
 
@@ -103,14 +103,14 @@ final class LocalNodeCheck implements Check {
         }
         try {
             var client = new ApiClient.SingleRequestClient(timeout, timeout);
-            var nodes = client.get(apiUri.resolve("servers"));
-            if (nodes.status() == UNAUTHORIZED) {
+            var nodesResponse = client.get(apiUri.resolve("servers"));
+            if (nodesResponse.status() == UNAUTHORIZED) {
                 return new QueryResult.CredentialsRequired();
             }
-            var readiness = client.get(apiUri.resolve("health/ready"));
-            return readiness.isMalformed() || nodes.isMalformed()
+            var readinessResponse = client.get(apiUri.resolve("health/ready"));
+            return readinessResponse.isMalformed() || nodesResponse.isMalformed()
                     ? new QueryResult.Failure("the response is not JSON")
-                    : new QueryResult.Success(readiness.body(), nodes.body());
+                    : new QueryResult.Success(readinessResponse.body(), nodesResponse.body());
         } catch (ConnectException _) {
             return new QueryResult.NotRunning();
         } catch (IOException e) {
@@ -137,7 +137,7 @@ final class LocalNodeCheck implements Check {
                                     "Check it manually: belay server list --api <url> --token-file <file> --ca-file <file>"));
             case QueryResult.Failure failure ->
                     List.of(
-                            Finding.broken(
+                            Finding.bad(
                                     SUBJECT,
                                     "No valid response from the API: %s."
                                             .formatted(failure.reason()),
@@ -159,7 +159,7 @@ final class LocalNodeCheck implements Check {
 
     private static Finding readinessFinding(JsonNode readiness) {
         if (!readiness.path("ready").asBoolean()) {
-            return Finding.broken(
+            return Finding.bad(
                     SUBJECT,
                     "Running, but not ready: %s."
                             .formatted(readiness.path("why").asText("no reason given")),

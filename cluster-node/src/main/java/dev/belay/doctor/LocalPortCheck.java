@@ -104,7 +104,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
 
     private static Finding unassignedAddressFinding(String address) {
         var ip = resolve(address);
-        return Finding.broken(
+        return Finding.bad(
                 "address",
                 "This node's address, %s%s, is not assigned to any local NIC."
                         .formatted(
@@ -145,7 +145,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
     }
 
     private static List<OpenPort> parseSsLine(String line) {
-        return parseSsLine(line, pid -> ReplicaCleaner.readArguments(Path.of("/proc/" + pid)));
+        return parseSsLine(line, pid -> ReplicaCleaner.readCommandLine(Path.of("/proc/" + pid)));
     }
 
     /**
@@ -236,7 +236,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
                     "In use by a process that you do not have permission to see.",
                     "Run as root.");
         }
-        return Finding.broken(
+        return Finding.bad(
                 subject,
                 owners.isEmpty()
                         ? "In use by an unknown process, possibly in a container."

@@ -28,7 +28,7 @@ record MemoryCheck(long memoryForVmsMiB) implements Check {
 
     static Finding evaluate(long totalMiB, long memoryForVmsMiB) {
         if (memoryForVmsMiB > totalMiB) {
-            return Finding.broken(
+            return Finding.bad(
                     SUBJECT,
                     "VMs may use %d MiB, but the machine has only %d MiB. The kernel's OOM killer would terminate some of them."
                             .formatted(memoryForVmsMiB, totalMiB),

@@ -101,7 +101,7 @@ record MtuCheck(List<Node> otherNodes, int port) implements Check {
     static Optional<Finding> evaluate(Node node, ProbeResult result) {
         return result.smallDelivered() && !result.largeDelivered()
                 ? Optional.of(
-                        Finding.broken(
+                        Finding.bad(
                                 "node " + node.name(),
                                 "Small packets reach %s, but packets of %d bytes (this machine's MTU) are dropped. Disk and memory replication will fail."
                                         .formatted(node.address(), result.mtu()),

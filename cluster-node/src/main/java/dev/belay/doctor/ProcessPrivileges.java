@@ -64,13 +64,13 @@ record ProcessPrivileges(long uid, long capabilities) {
 
         @Override
         public List<Finding> run() {
-            return List.of(current().evaluate());
+            return List.of(current().toFinding());
         }
     }
 
-    Finding evaluate() {
+    Finding toFinding() {
         if (!isRoot()) {
-            return Finding.broken(
+            return Finding.bad(
                     "rights",
                     "Not running as root. Some checks are limited, and a node started by this user cannot run VMs.",
                     "Run as root: sudo belay doctor");
@@ -82,7 +82,7 @@ record ProcessPrivileges(long uid, long capabilities) {
                         .collect(joining(", "));
         return missing.isEmpty()
                 ? Finding.good("rights", "Running as root with all required capabilities.")
-                : Finding.broken(
+                : Finding.bad(
                         "rights",
                         "Running as root, but required capabilities are missing: %s."
                                 .formatted(missing),

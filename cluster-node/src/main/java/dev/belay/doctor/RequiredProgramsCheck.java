@@ -67,7 +67,7 @@ record RequiredProgramsCheck(
                 continue;
             }
             findings.add(
-                    Finding.broken(
+                    Finding.bad(
                             prerequisite.component(),
                             prerequisite.problem(),
                             isFetchedByLauncher

@@ -22,7 +22,7 @@ final class TunDeviceCheck implements Check {
     static Finding evaluate(boolean deviceExists) {
         return deviceExists
                 ? Finding.good(SUBJECT, "/dev/net/tun is available for VM networking.")
-                : Finding.broken(
+                : Finding.bad(
                         SUBJECT,
                         "/dev/net/tun is missing, so VMs cannot have NICs.",
                         "Load the module: modprobe tun. In a container, pass the device through.");

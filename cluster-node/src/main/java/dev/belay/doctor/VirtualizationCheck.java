@@ -80,7 +80,7 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                 "If this machine is a VM, enable nested virtualization on its host. Otherwise check dmesg for KVM errors.";
         return settingThatRequiresKvm
                 .map(setting ->
-                        Finding.broken(
+                        Finding.bad(
                                 SUBJECT,
                                 "%s, so VMs cannot run with %s.".formatted(reason, setting),
                                 remedy))
@@ -130,7 +130,7 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         var description =
                 "%s, so %s."
                         .formatted(
-                                cause(state),
+                                describeDeviceProblem(state),
                                 settingThatRequiresKvm
                                         .map("VMs cannot start with %s"::formatted)
                                         .orElse(
@@ -145,7 +145,7 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                                 .orElse(""));
     }
 
-    private static String cause(KvmState state) {
+    private static String describeDeviceProblem(KvmState state) {
         return state.deviceExists()
                 ? "/dev/kvm exists but KVM does not work"
                 : "/dev/kvm is missing";

@@ -35,7 +35,7 @@ record WireGuardCheck(String program) implements Check {
                     Finding.good(
                             SUBJECT,
                             "The kernel supports WireGuard for encrypting cluster traffic.");
-            case PROGRAM ->
+            case USERSPACE ->
                     Finding.degraded(
                             SUBJECT,
                             "Encryption falls back to wireguard-go because %s. This takes several times as much CPU time for each mirrored disk write and each lockstep checkpoint."

@@ -34,10 +34,10 @@ public final class FenceAgentCheck {
      * The result of a test.
      *
      * @param wasTested false if the agent cannot be tested safely
-     * @param reportsOff whether the agent reported the server as powered off
+     * @param reportsPoweredOff whether the agent reported the server as powered off
      * @param error why the agent is unusable, or empty if no problem was found
      */
-    public record Result(boolean wasTested, boolean reportsOff, Optional<String> error) {
+    public record Result(boolean wasTested, boolean reportsPoweredOff, Optional<String> error) {
         private static final Result NOT_TESTED = new Result(false, false, Optional.empty());
 
         private static Result failure(String reason) {
@@ -53,7 +53,7 @@ public final class FenceAgentCheck {
         var program = agent.program();
         try {
             if (!isBundled(program)) {
-                if (!FenceAgentProgram.isStandard(program)) {
+                if (!FenceAgentProgram.isStandardAgent(program)) {
                     return Result.NOT_TESTED;
                 }
                 var agentMetadata = metadataCache.fetch(program, timeout);

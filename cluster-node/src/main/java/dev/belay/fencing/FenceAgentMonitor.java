@@ -127,7 +127,7 @@ public final class FenceAgentMonitor implements AutoCloseable {
             return;
         }
         boolean targetsWrongMachine =
-                result.reportsOff() && wasResponding && isResponding.test(server);
+                result.reportsPoweredOff() && wasResponding && isResponding.test(server);
         agentProgram.setAgentTargetsWrongMachine(server, targetsWrongMachine);
         var error =
                 targetsWrongMachine

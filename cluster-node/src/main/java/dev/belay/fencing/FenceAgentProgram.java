@@ -34,7 +34,7 @@ public final class FenceAgentProgram implements FenceAgent {
     private final Map<ServerName, FenceAgentSettings> agents;
 
     /** Rejects programs whose metadata shows that they are unsuitable for power fencing. */
-    private final FenceAgentMetadata metadata;
+    private final FenceAgentMetadata metadataCheck;
 
     private final FenceAgentLock lock;
 
@@ -46,14 +46,14 @@ public final class FenceAgentProgram implements FenceAgent {
 
     public FenceAgentProgram(
             Map<ServerName, FenceAgentSettings> agents,
-            FenceAgentMetadata metadata,
+            FenceAgentMetadata metadataCheck,
             FenceAgentLock lock) {
         this.agents = Map.copyOf(agents);
-        this.metadata = metadata;
+        this.metadataCheck = metadataCheck;
         this.lock = lock;
     }
 
-    static boolean isStandard(String program) {
+    static boolean isStandardAgent(String program) {
         return program.startsWith(STANDARD_PREFIX, program.lastIndexOf('/') + 1);
     }
 
@@ -103,7 +103,7 @@ public final class FenceAgentProgram implements FenceAgent {
 
     private Result powerOffAndConfirm(FenceAgentSettings agent) {
         var program = agent.program();
-        var cachedRejection = metadata.cachedRejectionReason(program);
+        var cachedRejection = metadataCheck.cachedRejectionReason(program);
         if (cachedRejection.isPresent()) {
             return new Result(false, cachedRejection.get());
         }
@@ -131,7 +131,7 @@ public final class FenceAgentProgram implements FenceAgent {
                                                 : "failed: " + offCall.describe(),
                                         statusCall.describe()));
             }
-            var rejection = metadata.rejectionReason(program, METADATA_TIMEOUT);
+            var rejection = metadataCheck.rejectionReason(program, METADATA_TIMEOUT);
             if (rejection.isPresent()) {
                 return new Result(false, rejection.get());
             }

@@ -59,12 +59,12 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
         // A scan does not open the drives, and cannot tell SATA from SCSI. It lists both types as
         // "scsi". With "auto", smartctl detects the real type.
         var deviceType = scannedType.equals("scsi") ? "auto" : scannedType;
-        return parse(
+        return parseReport(
                 name,
                 runSmartctl("--health", "--attributes", "--device=" + deviceType, "--", name));
     }
 
-    static Component parse(String name, JsonNode report) {
+    static Component parseReport(String name, JsonNode report) {
         var passed = report.path("smart_status").path("passed");
         if (!passed.isBoolean()) {
             return unknownHealth(name, "SMART status is unavailable");

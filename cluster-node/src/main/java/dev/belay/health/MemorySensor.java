@@ -85,8 +85,8 @@ public final class MemorySensor implements Sensor {
     }
 
     /** Records the counter's value, and returns its increase over the last 24 hours. */
-    private long updateDailyCount(String name, long totalErrors) {
-        var counts = countHistory.computeIfAbsent(name, _ -> new ArrayDeque<>());
+    private long updateDailyCount(String controllerName, long totalErrors) {
+        var counts = countHistory.computeIfAbsent(controllerName, _ -> new ArrayDeque<>());
         if (!counts.isEmpty() && counts.getLast() > totalErrors) {
             // The counter was reset.
             counts.clear();

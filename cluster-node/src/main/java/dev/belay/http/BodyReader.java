@@ -43,7 +43,7 @@ public final class BodyReader {
                 .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .exceptionallyCompose(failure ->
                         CompletableFuture.failedFuture(
-                                failure instanceof TimeoutException ? timeoutException() : failure))
+                                failure instanceof TimeoutException ? slowBodyException() : failure))
                 .thenApply(bytes ->
                         requireWithinLimit(
                                 HttpEntities.create(request.entity().getContentType(), bytes)));
@@ -64,7 +64,7 @@ public final class BodyReader {
         return body;
     }
 
-    private static ProblemException timeoutException() {
+    private static ProblemException slowBodyException() {
         return new ProblemException(
                 Code.SLOW_BODY,
                 "The request body was not fully received within %d s. Nothing was changed."

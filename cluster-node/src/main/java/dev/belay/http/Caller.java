@@ -93,11 +93,11 @@ public record Caller(
     }
 
     /** Returns the audit event that attributes the request to this caller. */
-    public AuditRecord auditEvent(Object request) {
-        return auditEventForType(request.getClass());
+    public AuditRecord auditRecord(Object request) {
+        return auditRecordForType(request.getClass());
     }
 
-    public AuditRecord auditEventForType(Class<?> requestType) {
+    public AuditRecord auditRecordForType(Class<?> requestType) {
         return new AuditRecord(Instant.now(), name, address, authMethod, WireNames.of(requestType));
     }
 
@@ -134,14 +134,14 @@ public record Caller(
      */
     public void requireAccess(VmName vm) {
         if (!canAccess(vm)) {
-            throw new ProblemException(accessDenied(vm.value()));
+            throw new ProblemException(accessDeniedProblem(vm.value()));
         }
     }
 
     /**
      * Returns the error for an inaccessible VM. The error does not reveal whether the VM exists.
      */
-    public Problem accessDenied(String vm) {
+    public Problem accessDeniedProblem(String vm) {
         return forbidden(
                 "You do not have access to VM '%s': %s has the role %s"
                         .formatted(FieldReader.toDisplayText(vm), name, permissions.describe()));

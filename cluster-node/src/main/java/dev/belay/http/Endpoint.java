@@ -20,7 +20,7 @@ import javax.net.ssl.SSLContext;
 public record Endpoint(
         String address,
         int port,
-        SharedTokenAuth sharedToken,
+        SharedTokenAuth tokenAuth,
         Optional<SSLContext> tls,
         Optional<RemoteAccess> remoteAccess,
         Optional<Fingerprint> joinPortFingerprint) {
@@ -31,18 +31,18 @@ public record Endpoint(
     public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
     public Endpoint(
-            String address, int port, SharedTokenAuth sharedToken, Optional<SSLContext> tls) {
-        this(address, port, sharedToken, tls, Optional.empty(), Optional.empty());
+            String address, int port, SharedTokenAuth tokenAuth, Optional<SSLContext> tls) {
+        this(address, port, tokenAuth, tls, Optional.empty(), Optional.empty());
     }
 
     public Endpoint withRemoteAccess(RemoteAccess remote) {
         return new Endpoint(
-                address, port, sharedToken, tls, Optional.of(remote), joinPortFingerprint);
+                address, port, tokenAuth, tls, Optional.of(remote), joinPortFingerprint);
     }
 
     public Endpoint withJoinPortFingerprint(Fingerprint fingerprint) {
         return new Endpoint(
-                address, port, sharedToken, tls, remoteAccess, Optional.of(fingerprint));
+                address, port, tokenAuth, tls, remoteAccess, Optional.of(fingerprint));
     }
 
     public Optional<Endpoint> remoteEndpoint() {
@@ -50,7 +50,7 @@ public record Endpoint(
                 new Endpoint(
                         remote.address(),
                         port,
-                        sharedToken,
+                        tokenAuth,
                         Optional.of(remote.certificate().sslContext()),
                         remoteAccess,
                         joinPortFingerprint));
@@ -71,7 +71,7 @@ public record Endpoint(
     }
 
     public boolean isExposedWithoutToken() {
-        return sharedToken.isDisabled() && !isLoopback();
+        return tokenAuth.isDisabled() && !isLoopback();
     }
 
     /**

@@ -75,8 +75,8 @@ public final class HttpApi extends AllDirectives {
     /** Reads the body before routing, so that no unconsumed data remains on the connection. */
     private Route readBodyThen(Supplier<Route> inner) {
         return extractMaterializer(materializer ->
-                extractRequest(received -> {
-                    var request = received.addAttribute(TaskRegistry.MATERIALIZER, materializer);
+                extractRequest(originalRequest -> {
+                    var request = originalRequest.addAttribute(TaskRegistry.MATERIALIZER, materializer);
                     // An upload is streamed. Closing the connection avoids having to drain a
                     // rejected upload.
                     return RouteTable.findOperation(request)
@@ -97,7 +97,7 @@ public final class HttpApi extends AllDirectives {
     }
 
     static HttpResponse errorResponse(HttpRequest request, Throwable failure) {
-        var path = path(request);
+        var path = encodedPath(request);
         return Responses.problem(
                 ExceptionMapper.toProblem(failure, request.method().name() + " " + path), path);
     }
@@ -155,16 +155,16 @@ public final class HttpApi extends AllDirectives {
                                         "This endpoint supports %s, but not %s. Nothing was changed."
                                                 .formatted(names, request.method().name()),
                                         "Use " + names + "."),
-                                path(request),
+                                encodedPath(request),
                                 Allow.create(allowed.toArray(HttpMethod[]::new)))));
     }
 
     private Route completeWithProblem(Code code, String detail, String hint) {
         return extractRequest(request ->
-                complete(Responses.problem(new Problem(code, detail + ".", hint), path(request))));
+                complete(Responses.problem(new Problem(code, detail + ".", hint), encodedPath(request))));
     }
 
-    private static String path(HttpRequest request) {
+    private static String encodedPath(HttpRequest request) {
         // The path stays percent-encoded, because the "instance" field of an error response must be
         // a URI reference.
         return request.getUri().getPathString();

@@ -57,7 +57,7 @@ public final class HttpServer {
                 .connectionSource()
                 .mapAsyncUnordered(
                         settings(system).getMaxConnections(),
-                        connection -> serve(connection, handler, materializer))
+                        connection -> serveConnection(connection, handler, materializer))
                 .to(Sink.ignore())
                 .run(materializer)
                 .thenApply(binding ->
@@ -79,7 +79,7 @@ public final class HttpServer {
      * Serves one connection, and completes when the connection closes. Both socket addresses are
      * attached to each request, because Pekko provides only the remote address.
      */
-    private static CompletionStage<Done> serve(
+    private static CompletionStage<Done> serveConnection(
             IncomingConnection connection,
             Function<HttpRequest, CompletionStage<HttpResponse>> handler,
             Materializer materializer) {

@@ -44,11 +44,11 @@ public record ReplyAwaiter(Duration timeout) {
 
     private <S> S logAndUnwrap(
             RequestInfo request,
-            Supplier<Reply<S>> awaitReply,
+            Supplier<Reply<S>> replySupplier,
             Function<Reply.Refused<S>, Problem> toProblem) {
         Reply<S> reply;
         try {
-            reply = awaitReply.get();
+            reply = replySupplier.get();
         } catch (RuntimeException e) {
             log.warn("{} -> outcome unknown", request.description(), e);
             throw new ProblemException(outcomeUnknown(request, e));

@@ -110,7 +110,7 @@ public final class RouteTable extends AllDirectives {
     }
 
     /** Like {@link #onWithPathParameter}, but the handler is exempt from the concurrency limit. */
-    public void onUnlimited(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
+    public void onWithoutConcurrencyLimit(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
         onAsync(operationId, request -> HandlerGroup.supplyAsync(() -> handler.apply(nameParameter(request), request)));
     }
 
@@ -122,7 +122,7 @@ public final class RouteTable extends AllDirectives {
      * Adds a handler that runs immediately, even if all handler groups are busy. The handler must
      * not block.
      */
-    public void onImmediate(String operationId, Function<HttpRequest, HttpResponse> handler) {
+    public void onNonBlocking(String operationId, Function<HttpRequest, HttpResponse> handler) {
         onRoute(operationId, request -> complete(handler.apply(request)));
     }
 

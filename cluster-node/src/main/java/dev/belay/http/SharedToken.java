@@ -39,11 +39,11 @@ public final class SharedToken {
      */
     public static SharedToken read(Path file) throws IOException {
         if (!Files.exists(file)) {
-            throw invalidTokenFile(file, "the file does not exist");
+            throw invalidFileError(file, "the file does not exist");
         }
         var secret = new String(Files.readAllBytes(file), ISO_8859_1).strip();
         if (!TOKEN_PATTERN.matcher(secret).matches()) {
-            throw invalidTokenFile(
+            throw invalidFileError(
                     file, secret.isEmpty() ? "the file is empty" : "its content is invalid");
         }
         if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
@@ -52,7 +52,7 @@ public final class SharedToken {
         return new SharedToken(secret);
     }
 
-    private static IllegalArgumentException invalidTokenFile(Path file, String reason) {
+    private static IllegalArgumentException invalidFileError(Path file, String reason) {
         return new IllegalArgumentException(
                 "%s must contain a single token of at least 16 letters and digits, but %s. All nodes share the same token, so copy it from another node. On the first node, the packaged service generates it at startup, or you can run: (umask 077; openssl rand -hex 32 > %1$s)"
                         .formatted(file, reason));

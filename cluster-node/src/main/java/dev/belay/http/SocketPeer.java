@@ -56,10 +56,10 @@ public final class SocketPeer {
      */
     public boolean isRootOrNodeUser() {
         var uid = uid();
-        return uid.isPresent() && (uid.getAsInt() == ROOT_UID || uid.equals(processUid()));
+        return uid.isPresent() && (uid.getAsInt() == ROOT_UID || uid.equals(nodeUid()));
     }
 
-    private OptionalInt processUid() {
+    private OptionalInt nodeUid() {
         try {
             return OptionalInt.of((Integer) Files.getAttribute(procDirectory, "unix:uid"));
         } catch (IOException e) {

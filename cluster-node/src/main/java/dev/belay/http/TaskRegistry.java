@@ -64,7 +64,7 @@ public final class TaskRegistry {
                 Optional<String> extraMessage,
                 Optional<ProgressLine> progress) {
             var byteProgress = progress.flatMap(ProgressLine::bytes);
-            var text =
+            var fullMessage =
                     extraMessage
                             .map(extra -> message.isEmpty() ? extra : message + " " + extra)
                             .orElse(message);
@@ -76,9 +76,9 @@ public final class TaskRegistry {
                     startedAt,
                     newState,
                     newPercent,
-                    text.substring(0, Math.min(text.length(), MAX_MESSAGE_LENGTH)),
-                    byteProgress.map(ByteProgress::done),
-                    byteProgress.map(ByteProgress::total),
+                    fullMessage.substring(0, Math.min(fullMessage.length(), MAX_MESSAGE_LENGTH)),
+                    byteProgress.map(ByteProgress::doneBytes),
+                    byteProgress.map(ByteProgress::totalBytes),
                     progress.flatMap(ProgressLine::waitingFor));
         }
     }
@@ -219,13 +219,13 @@ public final class TaskRegistry {
             if (!progress.done()) {
                 return Source.single(progress);
             }
-            var warning =
+            var warningStream =
                     Source.from(progress.warning().map(ProgressLine::ofWarning).stream().toList());
             var secondStream =
                     HandlerGroup.<Source<ProgressLine, ?>>supplyAsync(
                                     () -> startSecond.apply(progress))
                             .exceptionally(TaskRegistry::errorStream);
-            return warning.concat(
+            return warningStream.concat(
                     Source.completionStage(secondStream)
                             .flatMapConcat(progressLines ->
                                     progressLines.mapMaterializedValue(

@@ -208,10 +208,10 @@ final class WebConsoleFiles extends AllDirectives {
 
     private Route serveFile(String name) {
         var file = Objects.requireNonNull(files.get(name));
-        return get(() -> extractRequest(request -> complete(respond(request, file))));
+        return get(() -> extractRequest(request -> complete(responseFor(request, file))));
     }
 
-    private static HttpResponse respond(HttpRequest request, StaticFile file) {
+    private static HttpResponse responseFor(HttpRequest request, StaticFile file) {
         boolean isCachedByBrowser =
                 request.getHeader("If-None-Match")
                         .filter(header -> header.value().contains(file.etag()))

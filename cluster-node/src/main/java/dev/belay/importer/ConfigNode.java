@@ -96,8 +96,8 @@ final class ConfigNode {
      */
     ConfigNode atPath(String... path) {
         var node = this;
-        for (var step : path) {
-            node = node.findChild(step).orElseGet(() -> new ConfigNode(step));
+        for (var segment : path) {
+            node = node.findChild(segment).orElseGet(() -> new ConfigNode(segment));
         }
         return node;
     }

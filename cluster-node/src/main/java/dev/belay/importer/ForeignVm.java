@@ -58,7 +58,7 @@ public record ForeignVm(
      *     path
      * @param format a qemu-img format name, if declared
      * @param length the file length in bytes, if declared
-     * @param minParentCount the minimum number of parent (backing) images, according to the
+     * @param minBackingFileCount the minimum number of parent (backing) images, according to the
      *     description
      */
     public record ImageFile(
@@ -66,7 +66,7 @@ public record ForeignVm(
             Optional<String> format,
             boolean gzip,
             Optional<Long> length,
-            int minParentCount)
+            int minBackingFileCount)
             implements DiskLocation {
         public ImageFile(String reference, Optional<String> format, boolean gzip) {
             this(reference, format, gzip, Optional.empty(), 0);

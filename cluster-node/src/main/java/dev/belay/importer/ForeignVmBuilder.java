@@ -81,7 +81,7 @@ final class ForeignVmBuilder {
                 "Install a regular kernel and a boot loader in the guest, convert it to HVM, and export it again.");
     }
 
-    static ImportException containerError() {
+    static ImportException unsupportedContainerError() {
         return new ImportException(
                 "The description is that of a container, which has no kernel to boot.",
                 "Create a VM with belay vm create, and copy the container's data to it.");

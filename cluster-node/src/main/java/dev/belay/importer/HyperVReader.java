@@ -68,8 +68,8 @@ final class HyperVReader {
                 // SCSI controllers are numbered consecutively, including those without drives. The
                 // floppy and IDE controllers also match the condition above, but must not be
                 // counted.
-                boolean floppy = device.text("controller0", "drive0", "type").equals("VFD");
-                if (!floppy && !normalize(device.name()).equals(IDE_KEY)) {
+                boolean isFloppy = device.text("controller0", "drive0", "type").equals("VFD");
+                if (!isFloppy && !normalize(device.name()).equals(IDE_KEY)) {
                     readDrives(device, Optional.of(scsiControllerCount++));
                 }
             }
@@ -133,12 +133,12 @@ final class HyperVReader {
                 .toList();
     }
 
-    private void readDrive(ConfigNode drive, String slot, String controller) {
+    private void readDrive(ConfigNode drive, String slot, String controllerType) {
         var path = drive.text("pathname");
         switch (normalize(drive.text("type"))) {
             case "vhd" -> {
                 if (!path.isEmpty()) {
-                    readDisk(drive, slot, controller);
+                    readDisk(drive, slot, controllerType);
                 }
             }
             case "iso" -> builder.warnIf(!path.isEmpty(), ImportWarnings.attachedIso(path));
@@ -150,15 +150,15 @@ final class HyperVReader {
         }
     }
 
-    private void readDisk(ConfigNode drive, String slot, String controller) {
+    private void readDisk(ConfigNode drive, String slot, String controllerType) {
         var path = drive.text("pathname");
         var location = new ForeignVm.ImageFile(path, Optional.empty(), false);
-        var id = builder.addDisk(slot, location, controller, Optional.empty(), Optional.empty());
+        var diskId = builder.addDisk(slot, location, controllerType, Optional.empty(), Optional.empty());
         builder.warnIf(
                 DescriptionValues.extension(path).startsWith("avhd"), ImportWarnings.SNAPSHOTS);
         builder.warnIf(
                 isTrue(drive.text("persistent_reservations_supported")),
-                ImportWarnings.sharedDisk(id));
+                ImportWarnings.sharedDisk(diskId));
     }
 
     private void readNic(ConfigNode device, String model) {

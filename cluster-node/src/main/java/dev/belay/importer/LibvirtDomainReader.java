@@ -85,7 +85,7 @@ final class LibvirtDomainReader {
 
     private static void requireSupportedGuestType(ConfigNode type) {
         if (type.text().equals("exe")) {
-            throw ForeignVmBuilder.containerError();
+            throw ForeignVmBuilder.unsupportedContainerError();
         }
         if (List.of("xen", "linux", "xenpvh").contains(type.text())) {
             throw ForeignVmBuilder.paravirtualizedGuestError();
@@ -100,11 +100,11 @@ final class LibvirtDomainReader {
      * KiB} are 1024.
      */
     private static long bytesPerUnit(String text) {
-        var keyword = normalize(text);
-        if (List.of("b", "byte", "bytes").contains(keyword)) {
+        var unit = normalize(text);
+        if (List.of("b", "byte", "bytes").contains(unit)) {
             return 1;
         }
-        var matcher = MEMORY_UNIT.matcher(keyword);
+        var matcher = MEMORY_UNIT.matcher(unit);
         if (!matcher.matches()) {
             throw DescriptionValues.invalidValue("memory unit", text);
         }

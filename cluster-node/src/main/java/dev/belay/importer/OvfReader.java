@@ -33,8 +33,8 @@ final class OvfReader {
 
     private static final Pattern LINUX_OS_IDS = Pattern.compile("36|79|80|8[2-9]|9\\d|10[016-9]");
 
-    private final Map<String, ConfigNode> files = new HashMap<>();
-    private final Map<String, ConfigNode> disks = new HashMap<>();
+    private final Map<String, ConfigNode> filesById = new HashMap<>();
+    private final Map<String, ConfigNode> disksById = new HashMap<>();
     private final Map<String, String> properties = new HashMap<>();
     private final Map<String, Long> startOrderByVmId = new HashMap<>();
     private final List<ConfigNode> virtualSystems = new ArrayList<>();
@@ -68,10 +68,10 @@ final class OvfReader {
     private OvfReader(ConfigNode envelope) {
         envelope.atPath("References")
                 .findChildren("File")
-                .forEach(file -> files.put(file.attribute("id"), file));
+                .forEach(file -> filesById.put(file.attribute("id"), file));
         envelope.atPath("DiskSection")
                 .findChildren("Disk")
-                .forEach(disk -> disks.put(disk.attribute("diskId"), disk));
+                .forEach(disk -> disksById.put(disk.attribute("diskId"), disk));
         var options = envelope.atPath("DeploymentOptionSection");
         defaultConfiguration =
                 options.findChildren("Configuration").stream()
@@ -189,7 +189,7 @@ final class OvfReader {
                 LINUX_OS_IDS.matcher(id).matches() ? "linux" : "");
     }
 
-    private List<Item> items(ConfigNode hardware) {
+    private List<Item> readItems(ConfigNode hardware) {
         var items = new ArrayList<Item>();
         var generalItemIndexes = new HashMap<String, Integer>();
         for (var node : hardware.children()) {
@@ -216,7 +216,7 @@ final class OvfReader {
     /** The resource types are 3 (CPU), 4 (memory), 10 (NIC), and 15 and 16 (CD and DVD drives). */
     private void readDevices(ForeignVmBuilder builder, ConfigNode virtualSystem) {
         var hardware = virtualSystem.atPath("VirtualHardwareSection");
-        var items = items(hardware);
+        var items = readItems(hardware);
         var drivesByController = new LinkedHashMap<String, List<Item>>();
         var virtualBoxAdapters =
                 virtualSystem
@@ -306,7 +306,7 @@ final class OvfReader {
     private String hostResource(Item item) {
         var id = item.field("InstanceID");
         boolean hasDiskWithSameId =
-                item.field("ResourceType").equals("19") && disks.containsKey(id);
+                item.field("ResourceType").equals("19") && disksById.containsKey(id);
         return firstNonEmpty(item.field("HostResource"), hasDiskWithSameId ? "/disk/" + id : "");
     }
 
@@ -363,8 +363,8 @@ final class OvfReader {
      * likewise for other units.
      */
     private static long bytesPerUnit(String text) {
-        var keyword = normalize(text).replace(" ", "");
-        var exponentMatcher = EXPONENT_UNIT.matcher(keyword);
+        var unit = normalize(text).replace(" ", "");
+        var exponentMatcher = EXPONENT_UNIT.matcher(unit);
         if (exponentMatcher.matches()) {
             long base = Long.parseLong(exponentMatcher.group(1));
             int exponent = Integer.parseInt(exponentMatcher.group(2));
@@ -372,7 +372,7 @@ final class OvfReader {
                 return Math.powExact(base, exponent);
             }
         }
-        return switch (keyword) {
+        return switch (unit) {
             case "", "byte", "bytes" -> 1;
             case "kilobytes", "kb", "byte*1024" -> 1024;
             case "megabytes", "mb", "byte*1024*1024" -> DescriptionValues.MIB;
@@ -386,9 +386,9 @@ final class OvfReader {
         if (!reference.matches()) {
             return Optional.empty();
         }
-        var disk = reference.group(1).equals("disk") ? disks.get(reference.group(2)) : null;
+        var disk = reference.group(1).equals("disk") ? disksById.get(reference.group(2)) : null;
         return Optional.ofNullable(
-                files.get(disk == null ? reference.group(2) : disk.attribute("fileRef")));
+                filesById.get(disk == null ? reference.group(2) : disk.attribute("fileRef")));
     }
 
     private void readDisk(
@@ -412,7 +412,7 @@ final class OvfReader {
         }
         var id = reference.group(2);
         boolean isFile = reference.group(1).equals("file");
-        var disk = isFile ? new ConfigNode("") : requireDeclared(disks, "disk", id);
+        var disk = isFile ? new ConfigNode("") : requireDeclared(disksById, "disk", id);
         if (!disk.attribute("parentRef").isEmpty()) {
             throw new ImportException(
                     "Disk %s holds only the changes to another disk."
@@ -424,7 +424,7 @@ final class OvfReader {
                 fileId.isEmpty()
                         ? new ForeignVm.BlankDisk()
                         : diskLocation(
-                                requireDeclared(files, "file", fileId), disk.attribute("format"));
+                                requireDeclared(filesById, "file", fileId), disk.attribute("format"));
         var capacity = resolveProperty(disk.attribute("capacity"));
         long unitBytes = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
         // A disk needs a declared capacity only if it has no image file. An image file records its

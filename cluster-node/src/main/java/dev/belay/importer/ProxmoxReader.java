@@ -107,7 +107,7 @@ final class ProxmoxReader {
 
     private ForeignVm readVm() {
         if (settings.containsKey("rootfs")) {
-            throw ForeignVmBuilder.containerError();
+            throw ForeignVmBuilder.unsupportedContainerError();
         }
         if (!firstNonEmpty(setting("arch"), "x86_64").equals("x86_64")) {
             throw ForeignVmBuilder.unsupportedArchitectureError(setting("arch"));

@@ -99,13 +99,13 @@ final class UntrustedXmlParser {
                                 .formatted(ConfigNode.MAX_NODES),
                         "Export fewer VMs at a time.");
             }
-            var node = new ConfigNode(stripPrefix(name), attributes(saxAttributes));
+            var node = new ConfigNode(stripPrefix(name), toAttributeMap(saxAttributes));
             (openElements.isEmpty() ? document : openElements.getLast()).addChild(node);
             openElements.addLast(node);
             text.setLength(0);
         }
 
-        private static Map<String, String> attributes(Attributes saxAttributes) {
+        private static Map<String, String> toAttributeMap(Attributes saxAttributes) {
             if (saxAttributes.getLength() == 0) {
                 return Map.of();
             }

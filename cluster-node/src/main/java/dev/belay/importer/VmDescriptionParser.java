@@ -47,7 +47,7 @@ public final class VmDescriptionParser {
         // settings.
         if (text.indexOf('\0') < 0) {
             if (text.lines().skip(MAX_LINES).findAny().isPresent()) {
-                throw unknownFormat(
+                throw unknownFormatError(
                         "The file has more than %d lines, too many for a VM description."
                                 .formatted(MAX_LINES));
             }
@@ -58,7 +58,7 @@ public final class VmDescriptionParser {
                 return List.of(ProxmoxReader.read(text));
             }
         }
-        throw unknownFormat(
+        throw unknownFormatError(
                 text.isBlank() ? "The file is empty." : "The file is not a VM description.");
     }
 
@@ -73,13 +73,13 @@ public final class VmDescriptionParser {
                             "The file holds VirtualBox's own settings, which cannot be imported.",
                             "Export the VM as an OVA with VBoxManage export, and import that.");
             default ->
-                    throw unknownFormat(
+                    throw unknownFormatError(
                             "The XML is not a VM description: its root element is %s."
                                     .formatted(DescriptionValues.quote(root.name())));
         };
     }
 
-    private static ImportException unknownFormat(String message) {
+    private static ImportException unknownFormatError(String message) {
         return new ImportException(
                 message,
                 "Specify an OVA, OVF, XVA, VMware .vmx, Hyper-V .vmcx or XML, Proxmox .conf or libvirt XML file.");

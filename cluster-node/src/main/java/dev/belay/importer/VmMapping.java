@@ -143,7 +143,7 @@ public record VmMapping(
     }
 
     /** Returns the valid VM name that is closest to the given text. */
-    public static Optional<VmName> nameFor(String text) {
+    public static Optional<VmName> closestValidName(String text) {
         return toVmName(slugify(text));
     }
 

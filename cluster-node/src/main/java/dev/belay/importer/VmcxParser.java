@@ -96,19 +96,19 @@ final class VmcxParser {
         var pendingOffsets = new ArrayDeque<>(List.of((long) FIRST_LIST_OFFSET));
         var visitedOffsets = new HashSet<>(pendingOffsets);
         while (!pendingOffsets.isEmpty()) {
-            long start = pendingOffsets.remove();
-            var header = readRegion(start, LIST_HEADER_BYTES);
+            long listOffset = pendingOffsets.remove();
+            var header = readRegion(listOffset, LIST_HEADER_BYTES);
             if (header.getInt(0) != LIST_SIGNATURE) {
                 throw damagedFileError("an object list is missing");
             }
-            var list = readRegion(start + LIST_HEADER_BYTES, u32(header, 4) * LIST_ENTRY_BYTES);
+            var list = readRegion(listOffset + LIST_HEADER_BYTES, u32(header, 4) * LIST_ENTRY_BYTES);
             for (int position = 0; position < list.limit(); position += LIST_ENTRY_BYTES) {
                 int type = list.get(position);
                 long offset = list.getLong(position + 5);
-                boolean used = list.get(position + 17) != 0;
-                if (used && type == OBJECT_TYPE_LIST && visitedOffsets.add(offset)) {
+                boolean isInUse = list.get(position + 17) != 0;
+                if (isInUse && type == OBJECT_TYPE_LIST && visitedOffsets.add(offset)) {
                     pendingOffsets.add(offset);
-                } else if (used && type == OBJECT_TYPE_TABLE) {
+                } else if (isInUse && type == OBJECT_TYPE_TABLE) {
                     addTable(readRegion(offset, u32(list, position + 13)));
                 }
             }

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 /** Reads a VMware .vmx file. */
 final class VmxReader {
     /** Any of these settings identifies a file as a .vmx file. */
-    private static final Pattern TYPICAL_SETTING =
+    private static final Pattern IDENTIFYING_SETTING =
             Pattern.compile(
                     "(?i)\\s*+(config\\.version|virtualhw\\.version|memsize|guestos|encryption\\.data)\\s*+=");
 
@@ -43,7 +43,7 @@ final class VmxReader {
     private VmxReader() {}
 
     static boolean matches(String text) {
-        return text.lines().anyMatch(line -> TYPICAL_SETTING.matcher(line).lookingAt());
+        return text.lines().anyMatch(line -> IDENTIFYING_SETTING.matcher(line).lookingAt());
     }
 
     static ForeignVm read(String text, Charset charset) {

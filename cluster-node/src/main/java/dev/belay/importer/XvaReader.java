@@ -111,10 +111,10 @@ final class XvaReader {
     private ForeignVm readVm(ConfigNode fields, boolean hasSnapshots) {
         // Older exports have no domain_type. In those, an empty boot policy indicates a
         // paravirtualized guest.
-        var type = firstNonEmpty(normalize(fields.text("domain_type")), "unspecified");
-        if (type.equals("unspecified")
+        var domainType = firstNonEmpty(normalize(fields.text("domain_type")), "unspecified");
+        if (domainType.equals("unspecified")
                 ? fields.text("HVM_boot_policy").isEmpty()
-                : !type.equals("hvm")) {
+                : !domainType.equals("hvm")) {
             throw ForeignVmBuilder.paravirtualizedGuestError();
         }
         var builder = new ForeignVmBuilder();

@@ -123,7 +123,7 @@ final class FieldAliases {
     }
 
     /** Returns an error message with advice on the unknown field; empty if there is no advice. */
-    static Optional<String> advice(String alias, Set<String> knownFields) {
+    static Optional<String> errorWithAdvice(String alias, Set<String> knownFields) {
         return knownFields.stream()
                 .flatMap(field ->
                         Stream.ofNullable(

@@ -130,7 +130,7 @@ public final class ProgressJob implements AutoCloseable {
      * Returns a reporter that does not throw on cancellation. A task that uses it must check {@link
      * #isCanceled} itself.
      */
-    public ProgressStream reporter() {
+    public ProgressStream nonThrowingReporter() {
         return stream;
     }
 

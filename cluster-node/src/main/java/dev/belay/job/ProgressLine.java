@@ -80,7 +80,7 @@ public record ProgressLine(
                 .orElseGet(() ->
                         percent
                                 + "%"
-                                + bytes.filter(progress -> progress.total() > 0)
+                                + bytes.filter(progress -> progress.totalBytes() > 0)
                                         .map(progress -> " (this step: " + progress.text() + ")")
                                         .orElse(""));
     }
@@ -91,7 +91,7 @@ public record ProgressLine(
             line.put("percent", percent);
         }
         bytes.ifPresent(
-                progress -> line.put("bytes", progress.done()).put("totalBytes", progress.total()));
+                progress -> line.put("bytes", progress.doneBytes()).put("totalBytes", progress.totalBytes()));
         waitingFor.ifPresent(activity -> line.put("waitingFor", activity));
         error.ifPresent(reason -> line.put("error", reason));
         warning.ifPresent(text -> line.put("warning", text));

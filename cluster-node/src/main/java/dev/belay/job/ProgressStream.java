@@ -28,8 +28,8 @@ public final class ProgressStream {
     private boolean hasReported;
     private TimeMark lastReportedAt = TimeMark.now();
 
-    public synchronized void reportPercent(int newPercent) {
-        report(ProgressLine.running(newPercent, Optional.empty(), Optional.empty()));
+    public synchronized void reportPercent(int percent) {
+        sendIfChanged(ProgressLine.running(percent, Optional.empty(), Optional.empty()));
     }
 
     /**
@@ -41,12 +41,12 @@ public final class ProgressStream {
     }
 
     /** Reports the percentage of the whole job, and the bytes of its current phase. */
-    public synchronized void reportBytes(int newPercent, long doneBytes, long totalBytes) {
-        if (newPercent != latestProgress.percent()
+    public synchronized void reportBytes(int percent, long doneBytes, long totalBytes) {
+        if (percent != latestProgress.percent()
                 || latestProgress.bytes().isEmpty()
                 || lastReportedAt.isOlderThan(BYTE_REPORT_INTERVAL)) {
             var byteProgress = new ByteProgress(doneBytes, totalBytes);
-            report(ProgressLine.running(newPercent, Optional.of(byteProgress), Optional.empty()));
+            sendIfChanged(ProgressLine.running(percent, Optional.of(byteProgress), Optional.empty()));
         }
     }
 
@@ -55,12 +55,12 @@ public final class ProgressStream {
      * clears this state.
      */
     public synchronized void reportWaiting(String activity) {
-        report(
+        sendIfChanged(
                 ProgressLine.running(
                         latestProgress.percent(), Optional.empty(), Optional.of(activity)));
     }
 
-    private void report(ProgressLine update) {
+    private void sendIfChanged(ProgressLine update) {
         if (!hasReported || !update.equals(latestProgress)) {
             hasReported = true;
             latestProgress = update;

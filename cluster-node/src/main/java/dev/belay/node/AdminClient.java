@@ -41,7 +41,7 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 record AdminClient(
         ActorSystem<?> system,
         ActorRef<AdminActor.Command> adminActor,
-        ClusterStatusReader status,
+        ClusterStatusReader statusReader,
         VmNameRegistry vmNames)
         implements EntityRequests, ServerQueries {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
@@ -67,7 +67,7 @@ record AdminClient(
                 .thenCompose(shouldSend ->
                         shouldSend
                                 ? this.<Reply<VmState>>askAdminActor(
-                                        replyTo -> new AdminActor.ToVm(vm, request, audit, replyTo),
+                                        replyTo -> new AdminActor.ForwardToVm(vm, request, audit, replyTo),
                                         REQUEST_TIMEOUT)
                                 : CompletableFuture.completedFuture(
                                         new Reply.Refused<>(Reason.NOT_FOUND, "No such VM")));
@@ -76,14 +76,14 @@ record AdminClient(
     @Override
     public CompletionStage<Reply<NodeInfo>> request(
             ServerName server, ServerInput.Request request, AuditRecord audit) {
-        var node = status.settings().nodeDirectory().node(server).orElseThrow();
+        var node = statusReader.settings().nodeDirectory().node(server).orElseThrow();
         return this.<Reply<ServerState>>askAdminActor(
-                        replyTo -> new AdminActor.ToServer(server, request, audit, replyTo),
+                        replyTo -> new AdminActor.ForwardToServer(server, request, audit, replyTo),
                         REQUEST_TIMEOUT)
                 .thenApply(reply ->
                         switch (reply) {
                             case Reply.Done<ServerState>(var state) ->
-                                    new Reply.Done<>(status.nodeInfo(node, Optional.of(state)));
+                                    new Reply.Done<>(statusReader.nodeInfo(node, Optional.of(state)));
                             case Reply.Refused<ServerState>(var reason, var message) ->
                                     new Reply.Refused<>(reason, message);
                         });
@@ -93,7 +93,7 @@ record AdminClient(
     public CompletionStage<Reply<ClusterState>> request(
             ClusterInput.Request request, AuditRecord audit) {
         return askAdminActor(
-                replyTo -> new AdminActor.ToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
+                replyTo -> new AdminActor.ForwardToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
     }
 
     @Override
@@ -101,7 +101,7 @@ record AdminClient(
             Singleton<I, ?, S> singleton, I input, Optional<AuditRecord> audit) {
         return askAdminActor(
                 replyTo ->
-                        new AdminActor.ToSingleton<>(
+                        new AdminActor.ForwardToSingleton<>(
                                 singleton, new SingletonEntity.Request<>(input, audit, replyTo)),
                 singleton.equals(Singletons.ENCRYPTION)
                         ? KEY_REGISTRATION_TIMEOUT
@@ -113,17 +113,17 @@ record AdminClient(
         return vmNames.hasEverExisted(vm)
                 .thenCompose(hasExisted ->
                         hasExisted
-                                ? askEntity(vm)
+                                ? askVmEntity(vm)
                                 : CompletableFuture.completedFuture(
                                         new VmLookup(VmEventHandler.INITIAL_STATE, true)));
     }
 
-    private CompletionStage<VmLookup> askEntity(VmName vm) {
+    private CompletionStage<VmLookup> askVmEntity(VmName vm) {
         return this.<VmEntity.CurrentState>askAdminActor(
                         replyTo -> new AdminActor.GetVmState(vm, replyTo), LOOKUP_TIMEOUT)
                 // Without a Raft leader, mark the state as possibly stale, because both this node
                 // and the replying entity may be in a minority partition.
-                .thenApply(reply -> new VmLookup(reply.state(), status.journal().hasLeader()))
+                .thenApply(reply -> new VmLookup(reply.state(), statusReader.journal().hasLeader()))
                 .exceptionally(failure -> lastKnownState(vm, failure));
     }
 
@@ -132,7 +132,7 @@ record AdminClient(
      * the VM, because the model may be outdated and the VM may exist.
      */
     private VmLookup lastKnownState(VmName vm, Throwable failure) {
-        var state = status.model().vm(vm);
+        var state = statusReader.model().vm(vm);
         if (state instanceof VmState.Absent) {
             throw new CompletionException(failure);
         }
@@ -141,9 +141,9 @@ record AdminClient(
 
     @Override
     public List<ServerName> reachableServers() {
-        return status.settings().nodeDirectory().servers().stream()
+        return statusReader.settings().nodeDirectory().servers().stream()
                 .map(Node::name)
-                .filter(status::isReachable)
+                .filter(statusReader::isReachable)
                 .toList();
     }
 

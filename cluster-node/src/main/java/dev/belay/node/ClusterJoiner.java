@@ -149,11 +149,11 @@ final class ClusterJoiner {
         }
     }
 
-    private void requestFounding(boolean requireAllVoters) throws InterruptedException {
+    private void requestFounding(boolean requireAllVotersRestarted) throws InterruptedException {
         try {
             var result =
                     formation
-                            .requestFounding(nodeDirectory.self(), bootRecordId, requireAllVoters)
+                            .requestFounding(nodeDirectory.self(), bootRecordId, requireAllVotersRestarted)
                             .toCompletableFuture()
                             .get(5, TimeUnit.SECONDS);
             switch (result) {

@@ -111,7 +111,7 @@ record ClusterStatusReader(
                         .map(vm -> vm.name())
                         .toList(),
                 peerClocks.clockSkew(node.name()),
-                apiExposure.isApiOpenToAll(node.name()),
+                apiExposure.isApiOpen(node.name()),
                 model.peersCutOffFrom(node.name()),
                 fenceAgentMonitor.lastError(node.name()));
     }

@@ -26,15 +26,15 @@ final class DataDirectory {
      */
     private static final List<FileChannel> LOCK_CHANNELS = new CopyOnWriteArrayList<>();
 
-    private static volatile int requiredVersion = ClusterVersion.FIRST;
+    private static volatile int requiredClusterVersion = ClusterVersion.FIRST;
 
     private DataDirectory() {}
 
     /**
      * Returns the cluster version recorded in this process's data directory, without disk access.
      */
-    static int requiredVersion() {
-        return requiredVersion;
+    static int requiredClusterVersion() {
+        return requiredClusterVersion;
     }
 
     static void acquire(Path directory, String nodeName) {
@@ -42,8 +42,8 @@ final class DataDirectory {
             Files.createDirectories(directory);
             lock(directory);
             checkOwner(directory, nodeName);
-            checkVersion(directory);
-            requiredVersion = RequiredClusterVersion.read(directory).version();
+            requireSupportedVersion(directory);
+            requiredClusterVersion = RequiredClusterVersion.read(directory).version();
         } catch (IOException e) {
             throw startupFailure(directory, e);
         }
@@ -88,7 +88,7 @@ final class DataDirectory {
                 OWNER_FILE,
                 "%s (in a cluster that needs Belay %s)".formatted(nodeName, release));
         write(directory, RequiredClusterVersion.FILE_NAME, required.toFileContent());
-        requiredVersion = version;
+        requiredClusterVersion = version;
     }
 
     private static void write(Path directory, String fileName, String text) {
@@ -133,7 +133,7 @@ final class DataDirectory {
         }
     }
 
-    private static void checkVersion(Path directory) throws IOException {
+    private static void requireSupportedVersion(Path directory) throws IOException {
         var required = RequiredClusterVersion.read(directory);
         if (required.version() > ClusterVersion.NEWEST) {
             throw new NodeStartupException(

@@ -39,7 +39,7 @@ final class ExclusionDetector {
      */
     boolean updateAndCheckExcluded(
             Collection<VotingMember> members, long voterCount, boolean hasQuorum, Duration now) {
-        if (2 * countMembers(members) > voterCount || !hasQuorum) {
+        if (2 * countVotersInCluster(members) > voterCount || !hasQuorum) {
             inMinoritySince = null;
             return false;
         }
@@ -58,7 +58,7 @@ final class ExclusionDetector {
      * an unreachable voter that is never removed. This happens if a voter accepts this node's join
      * and terminates before informing the other members.
      */
-    private static long countMembers(Collection<VotingMember> members) {
+    private static long countVotersInCluster(Collection<VotingMember> members) {
         return members.stream().anyMatch(VotingMember::isIgnoringGossip)
                 ? members.stream().filter(VotingMember::hasSeenGossip).count()
                 : members.size();

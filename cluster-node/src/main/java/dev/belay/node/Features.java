@@ -103,12 +103,12 @@ final class Features {
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
         addAndStart(ImageFeature.of(node));
         addAndStart(new Feature(VmFeature::resources));
-        var staging =
+        var stagingArea =
                 dependencies
                         .bulkQueue()
                         .map(bulkQueue -> new ImportStagingArea(node.settings(), bulkQueue));
-        addAndStart(ImportFeature.of(node, staging));
-        addAndStart(AdoptionFeature.of(node, staging));
+        addAndStart(ImportFeature.of(node, stagingArea));
+        addAndStart(AdoptionFeature.of(node, stagingArea));
         addAndStart(ServerFeature.of(node));
         addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
         addAndStart(DrillFeature.of(node, dependencies.drills()));

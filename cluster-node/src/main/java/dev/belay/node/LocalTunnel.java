@@ -35,11 +35,11 @@ public final class LocalTunnel {
      * traffic before then.
      */
     static Tunnel start(NodeSettings settings) {
-        var lastAddress = new AtomicReference<>(settings.self().address());
+        var lastResolvedAddress = new AtomicReference<>(settings.self().address());
         // If the host name cannot be resolved, fall back to the last resolved address.
         Supplier<String> localAddress =
                 () ->
-                        lastAddress.updateAndGet(previous ->
+                        lastResolvedAddress.updateAndGet(previous ->
                                 resolveHost(settings.self().address()).orElse(previous));
         var tunnel =
                 new Tunnel(

@@ -36,13 +36,13 @@ public record Machine(
         var peerBuildsPoller =
                 new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
         peerBuildsPoller.createTask().start();
-        var hypervisor =
+        var qemu =
                 new QemuHypervisor(
                         withNumericAddress(settings.qemu()),
                         peerBuildsPoller,
-                        DataDirectory::requiredVersion);
+                        DataDirectory::requiredClusterVersion);
         return new Machine(
-                hypervisor.asHypervisor(),
+                qemu.asHypervisor(),
                 () ->
                         new KernelUplinks(
                                 new KernelUplinks.Settings(
@@ -51,12 +51,12 @@ public record Machine(
                                         settings.self().name(),
                                         settings.uplinks(),
                                         settings.gateways(),
-                                        name -> address(settings, name),
+                                        name -> addressOf(settings, name),
                                         settings.intValue("detour.port"),
                                         settings.isEnabled("detour.allowed")),
-                                hypervisor::announceGuests,
+                                qemu::announceGuests,
                                 Threads.daemon("uplinks").factory()),
-                hypervisor.bulkQueue());
+                qemu.bulkQueue());
     }
 
     /**
@@ -72,7 +72,7 @@ public record Machine(
                         .build();
     }
 
-    private static String address(NodeSettings settings, ServerName server) {
+    private static String addressOf(NodeSettings settings, ServerName server) {
         return settings.nodeDirectory().node(server).map(NodeDirectory.Node::address).orElse("");
     }
 }

@@ -122,7 +122,7 @@ final class NodeGuardian {
                             JournalExtension.get(context.getSystem()).journal()::clusterVersion);
             initSharding(context, settings, model, wiring, disarmCountdown);
             serverServices.ifPresent(services -> {
-                spawnServer(context, settings, wiring, services);
+                spawnServerNode(context, settings, wiring, services);
                 spawnUplinkFailover(context, settings, wiring, services.uplinks());
                 context.spawn(
                         DrillActor.create(
@@ -234,7 +234,7 @@ final class NodeGuardian {
                 ClusterSharding.get(system)
                         .init(
                                 Entity.of(
-                                                SingletonEntity.key(region),
+                                                SingletonEntity.typeKey(region),
                                                 entity ->
                                                         behaviorFactory.apply(entity.getEntityId()))
                                         .withMessageExtractor(new ShardPerEntityExtractor<>())
@@ -263,7 +263,7 @@ final class NodeGuardian {
                         .isPresent());
     }
 
-    private static void spawnServer(
+    private static void spawnServerNode(
             ActorContext<Message> context,
             NodeSettings settings,
             Wiring wiring,
@@ -345,7 +345,7 @@ final class NodeGuardian {
                         new UplinkFailoverActor.Dependencies(
                                 settings.self().name(),
                                 uplinks,
-                                wiring::uplinkRelayCandidates,
+                                wiring::uplinkLenderCandidates,
                                 wiring::tellUplinkFailoverActor,
                                 UPLINK_POLL_INTERVAL,
                                 (int)

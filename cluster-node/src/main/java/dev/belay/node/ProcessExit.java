@@ -23,7 +23,7 @@ final class ProcessExit {
     private ProcessExit() {}
 
     /**
-     * Runs a slow shutdown step, and prevents {@link #flushLogAfter} from closing the log in the
+     * Runs a slow shutdown step, and prevents {@link #flushLogOnShutdownAfter} from closing the log in the
      * meantime.
      */
     static void keepLoggingDuring(Runnable step) {
@@ -71,7 +71,7 @@ final class ProcessExit {
      * Adds a shutdown hook that waits a limited time for the actor system to terminate and then
      * flushes the log.
      */
-    static void flushLogAfter(CompletionStage<?> termination) {
+    static void flushLogOnShutdownAfter(CompletionStage<?> termination) {
         Runtime.getRuntime()
                 .addShutdownHook(
                         Thread.ofPlatform()

@@ -164,12 +164,12 @@ public final class RunningNode {
         var node =
                 startActors(
                         settings, journal, serverServices, disarmCountdown, livenessPort, tunnel);
-        ProcessExit.flushLogAfter(node.system.getWhenTerminated());
+        ProcessExit.flushLogOnShutdownAfter(node.system.getWhenTerminated());
         livenessPort.setRemovalListener(uid ->
                 QuickSplitBrainResolver.onMemberRemoved(Adapter.toClassic(node.system), uid));
         serverServices.ifPresent(services -> {
             logIfKvmIsMissing(settings);
-            logHypervisorProblems(services.hypervisor().inspector());
+            logHypervisorProblemsAsync(services.hypervisor().inspector());
         });
         return node;
     }
@@ -304,7 +304,7 @@ public final class RunningNode {
      * Finds and logs the problems on a background thread. The check runs QEMU, and must not delay
      * startup or lease renewal.
      */
-    private static void logHypervisorProblems(ServerInspector inspector) {
+    private static void logHypervisorProblemsAsync(ServerInspector inspector) {
         Thread.ofVirtual()
                 .name("hypervisor-problems")
                 .start(() ->
@@ -499,7 +499,7 @@ public final class RunningNode {
                 });
         var leaseRenewer = serverServices.map(ServerServices::leaseRenewer);
         var statusSources = new StatusSources();
-        var status =
+        var statusReader =
                 new ClusterStatusReader(
                         settings,
                         model,
@@ -512,12 +512,12 @@ public final class RunningNode {
                         fenceAgentMonitor,
                         statusSources);
         var admin =
-                new AdminClient(system, actors.admin(), status, VmNameRegistry.of(model, journal));
+                new AdminClient(system, actors.admin(), statusReader, VmNameRegistry.of(model, journal));
         var nodeContext =
                 new NodeContext(
                         settings,
                         system,
-                        status,
+                        statusReader,
                         admin,
                         admin,
                         model,

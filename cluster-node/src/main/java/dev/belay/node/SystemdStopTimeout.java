@@ -19,7 +19,7 @@ record SystemdStopTimeout(Duration extraTime) {
     private static final Duration MAX_LIMIT = Duration.ofHours(24);
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
-    private static final Pattern TIME_COMPONENT = Pattern.compile("\\b(\\d{1,4})(d|h|min|s)\\b");
+    private static final Pattern AMOUNT_WITH_UNIT = Pattern.compile("\\b(\\d{1,4})(d|h|min|s)\\b");
     private static final Map<String, Long> SECONDS_PER_UNIT =
             Map.of("d", 86_400L, "h", 3600L, "min", 60L, "s", 1L);
 
@@ -65,12 +65,12 @@ record SystemdStopTimeout(Duration extraTime) {
     private static long parseSeconds(String span) {
         return span.equals("infinity")
                 ? Long.MAX_VALUE
-                : TIME_COMPONENT
+                : AMOUNT_WITH_UNIT
                         .matcher(span)
                         .results()
-                        .mapToLong(component ->
-                                Long.parseLong(component.group(1))
-                                        * SECONDS_PER_UNIT.getOrDefault(component.group(2), 0L))
+                        .mapToLong(match ->
+                                Long.parseLong(match.group(1))
+                                        * SECONDS_PER_UNIT.getOrDefault(match.group(2), 0L))
                         .sum();
     }
 }

@@ -32,7 +32,7 @@ final class VmShardExtractor
     /**
      * Exceeds the number of voters, so that each voter hosts some shards while the witness is down.
      */
-    private static final int SHARD_COUNT = 10;
+    private static final int SHARED_SHARD_COUNT = 10;
 
     private final ClusterModel model;
     private final boolean hasStaticWitness;
@@ -54,7 +54,7 @@ final class VmShardExtractor
     @Override
     public String shardId(String entityId) {
         return hasStaticWitness
-                ? Integer.toString(Math.floorMod(entityId.hashCode(), SHARD_COUNT))
+                ? Integer.toString(Math.floorMod(entityId.hashCode(), SHARED_SHARD_COUNT))
                 : entityId;
     }
 

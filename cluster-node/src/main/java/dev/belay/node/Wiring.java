@@ -69,9 +69,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final ActorRef<ServerFailureDetector.Message> failureDetector;
     private final IntSupplier clusterVersion;
     private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
-    private volatile CachedCandidates cachedCandidates = new CachedCandidates(-1, List.of());
+    private volatile CachedFailoverCandidates cachedCandidates = new CachedFailoverCandidates(-1, List.of());
 
-    private record CachedCandidates(
+    private record CachedFailoverCandidates(
             long changeCount, List<FailoverCandidates.Candidate> candidates) {}
 
     Wiring(
@@ -166,7 +166,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                 model.servers().values().stream()
                         .flatMap(state ->
                                 state instanceof ServerState.Registered registered
-                                        ? registered.server().terms().stream()
+                                        ? registered.server().leaseTerms().stream()
                                         : Stream.empty());
         return Stream.concat(serverTerms, model.cluster().leaseTerms().stream())
                 .map(LeaseTerms::expiryWait)
@@ -310,7 +310,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
      * uplink fails. Servers that host more secondaries of these VMs come first, because each VM
      * would then migrate to its secondary's server.
      */
-    List<ServerName> uplinkRelayCandidates() {
+    List<ServerName> uplinkLenderCandidates() {
         var secondaryCounts =
                 model.activeVms().values().stream()
                         .filter(vm ->
@@ -337,7 +337,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         long changeCount = model.changeCount();
         if (cachedCandidates.changeCount() != changeCount) {
             cachedCandidates =
-                    new CachedCandidates(
+                    new CachedFailoverCandidates(
                             changeCount, FailoverCandidates.of(self(), model.vms().values()));
         }
         return cachedCandidates.candidates();

@@ -124,7 +124,7 @@ final class BackupLauncher {
                                 switch (job.disks()) {
                                     case BackupJob.DisksInUse(var replicaId) ->
                                             sourceForRunningVm(replicaId, releaseDisks);
-                                    case BackupJob.Offline disks ->
+                                    case BackupJob.OfflineDisks disks ->
                                             sourceForStoppedVm(disks, releaseDisks);
                                 },
                         context.bulkQueue(),
@@ -132,7 +132,7 @@ final class BackupLauncher {
                         releaseDisks);
         recentBackups.keySet().removeIf(recentBackup -> !recentBackup.isActive());
         recentBackups.put(backup, vm);
-        return backup.progressLines();
+        return backup.progressChannel();
     }
 
     private BackupSource sourceForRunningVm(ReplicaId replicaId, Runnable releaseDisks) {
@@ -152,7 +152,7 @@ final class BackupLauncher {
                 releaseDisks);
     }
 
-    private BackupSource sourceForStoppedVm(BackupJob.Offline disks, Runnable releaseDisks)
+    private BackupSource sourceForStoppedVm(BackupJob.OfflineDisks disks, Runnable releaseDisks)
             throws IOException {
         var source = new AtomicReference<BackupSource>();
         var _ =
@@ -200,9 +200,9 @@ final class BackupLauncher {
                                 WORK_QUEUE_TIMEOUT,
                                 replicaId.vm(),
                                 () -> {
-                                    requireHealthyPeer(replicaId);
+                                    requirePeerHealthyIfPaired(replicaId);
                                     takeSnapshot.run();
-                                    requireHealthyPeer(replicaId);
+                                    requirePeerHealthyIfPaired(replicaId);
                                 });
         if (!executed) {
             throw new HypervisorException(
@@ -211,7 +211,7 @@ final class BackupLauncher {
         }
     }
 
-    private void requireHealthyPeer(ReplicaId replicaId) {
+    private void requirePeerHealthyIfPaired(ReplicaId replicaId) {
         if (pairs.find(replicaId)
                 .filter(member -> !member.peerLossHandler().isPeerHealthy())
                 .isPresent()) {

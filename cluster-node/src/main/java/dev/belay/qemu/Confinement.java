@@ -32,7 +32,7 @@ public final class Confinement {
 
     private final QemuSettings settings;
     private final IntSupplier clusterVersion;
-    private volatile boolean verified;
+    private volatile boolean hasPassedTest;
 
     Confinement(QemuSettings settings, IntSupplier clusterVersion) {
         this.settings = settings;
@@ -47,16 +47,16 @@ public final class Confinement {
         if (!settings.confinement().enabled() || clusterVersion.getAsInt() < MIN_CLUSTER_VERSION) {
             return false;
         }
-        if (!verified) {
+        if (!hasPassedTest) {
             findProblem(settings)
                     .ifPresentOrElse(
                             reason ->
                                     log.warn(
                                             "VMs on this server run unconfined, as root: {}. See belay doctor",
                                             reason),
-                            () -> verified = true);
+                            () -> hasPassedTest = true);
         }
-        return verified;
+        return hasPassedTest;
     }
 
     /**

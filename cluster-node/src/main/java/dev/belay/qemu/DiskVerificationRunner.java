@@ -58,7 +58,7 @@ final class DiskVerificationRunner {
         if (member.state().isSecondary()) {
             ChecksumProvider.offerForVerification(context.settings(), member);
             job.close();
-        } else if (context.vmsInVerification().add(replicaId.vm())) {
+        } else if (context.vmsBeingVerified().add(replicaId.vm())) {
             job.start("verify-" + replicaId.vm(), _ -> run(member, repair, job));
         } else {
             throw new HypervisorException(
@@ -97,7 +97,7 @@ final class DiskVerificationRunner {
             log.warn("Verification of {} failed", vm, e);
             result = ProgressLine.failed(describeFailure(member, e, job));
         } finally {
-            context.vmsInVerification().remove(vm);
+            context.vmsBeingVerified().remove(vm);
         }
         job.send(result);
     }
@@ -124,7 +124,7 @@ final class DiskVerificationRunner {
             throws IOException {
         var replicaId = member.replica().replicaId();
         var verification = new DiskVerification(context.settings(), member, job::isCanceled);
-        var differingBytesByDisk = verification.compare(context.bulkQueue(), job.reporter());
+        var differingBytesByDisk = verification.compare(context.bulkQueue(), job.nonThrowingReporter());
         boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(bytes -> bytes > 0);
         if (copiesDiffer) {
             log.warn(
@@ -137,7 +137,7 @@ final class DiskVerificationRunner {
             job.send(
                     ProgressLine.ofWarning(
                             "the copies differ; the VM is unprotected until the resync completes"));
-            job.reporter().reportPercent(95);
+            job.nonThrowingReporter().reportPercent(95);
         } else if (copiesDiffer) {
             context.workQueue().runVoidExclusively(replicaId.vm(), verification::recordDifferences);
         }

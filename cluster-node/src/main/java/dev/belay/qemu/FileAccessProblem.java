@@ -82,8 +82,8 @@ final class FileAccessProblem {
             return " is a symlink to %s, which does not exist on this server."
                     .formatted(linkTarget(file));
         }
-        var name = file.toString();
-        return !name.strip().equals(name) && Files.exists(Path.of(name.strip()))
+        var pathText = file.toString();
+        return !pathText.strip().equals(pathText) && Files.exists(Path.of(pathText.strip()))
                 ? " does not exist on this server. Remove the trailing space from the path."
                 : " does not exist on this server.";
     }

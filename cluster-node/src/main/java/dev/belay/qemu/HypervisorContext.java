@@ -18,7 +18,7 @@ import java.util.function.IntSupplier;
  *
  * @param configuredInstallation the QEMU that the settings select
  * @param installations all QEMU builds on this server
- * @param vmsInVerification the VMs whose disks are being compared with their mirrors
+ * @param vmsBeingVerified the VMs whose disks are being compared with their mirrors
  */
 record HypervisorContext(
         QemuSettings settings,
@@ -34,7 +34,7 @@ record HypervisorContext(
         ReplicaRegistry replicas,
         QemuInstallations installations,
         Set<VmName> vmsInBackupOrResize,
-        Set<VmName> vmsInVerification,
+        Set<VmName> vmsBeingVerified,
         LocalBackupStore backups,
         LocalImageStore images,
         Confinement confinement,

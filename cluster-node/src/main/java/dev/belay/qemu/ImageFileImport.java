@@ -135,7 +135,7 @@ final class ImageFileImport {
                                 "imports",
                                 runningJobs -> {
                                     throwIfCanceled();
-                                    job.reporter().reportWaiting(runningJobs);
+                                    job.nonThrowingReporter().reportWaiting(runningJobs);
                                 })) {
             return writeImage(source, neededBytes, partialFile);
         }
@@ -150,7 +150,7 @@ final class ImageFileImport {
         if (fromPercent == 0) {
             images.recheckFreeSpace(progress); // Only the first phase uses up disk space.
         }
-        job.reporter()
+        job.nonThrowingReporter()
                 .reportBytes(
                         fromPercent + progress.percent() * (toPercent - fromPercent) / 100,
                         doneBytes,
@@ -185,7 +185,7 @@ final class ImageFileImport {
         return WrittenImage.flushAndChecksum(
                 partialFile,
                 progress ->
-                        reportProgress(CONVERSION_PERCENT, 100, progress.done(), progress.total()));
+                        reportProgress(CONVERSION_PERCENT, 100, progress.doneBytes(), progress.totalBytes()));
     }
 
     private WrittenImage copyIso(Source iso, Path partialFile) throws IOException {
@@ -217,7 +217,7 @@ final class ImageFileImport {
         var image =
                 new ClusterImage(
                         name,
-                        written.checksum(),
+                        written.sha256(),
                         source.iso(),
                         written.bytes(),
                         Math.toIntExact(Math.ceilDiv(source.virtualSize(), QemuImg.MIB)));

@@ -73,7 +73,7 @@ final class LocalImageStore implements ImageJobs {
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
     private final QemuSettings settings;
-    private final ToLongFunction<Path> freeBytes;
+    private final ToLongFunction<Path> freeBytesIn;
     private final BulkQueue bulkQueue;
     private final ImagePaths paths;
     private final Semaphore sendPermits = new Semaphore(MAX_CONCURRENT_SENDS);
@@ -97,10 +97,10 @@ final class LocalImageStore implements ImageJobs {
         this(settings, bulkQueue, directory -> directory.toFile().getUsableSpace());
     }
 
-    LocalImageStore(QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeBytes) {
+    LocalImageStore(QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeBytesIn) {
         this.bulkQueue = bulkQueue;
         this.settings = settings;
-        this.freeBytes = freeBytes;
+        this.freeBytesIn = freeBytesIn;
         this.paths = ImagePaths.of(settings);
     }
 
@@ -191,10 +191,10 @@ final class LocalImageStore implements ImageJobs {
                                         "%d%% transferred (%s)"
                                                 .formatted(progress.percent(), progress.text()));
                             });
-            if (written.bytes() != image.bytes() || !written.checksum().equals(image.checksum())) {
+            if (written.bytes() != image.bytes() || !written.sha256().equals(image.checksum())) {
                 throw new IOException(
                         "the received data does not match the image: %d of %d bytes, checksum %s"
-                                .formatted(written.bytes(), image.bytes(), written.checksum()));
+                                .formatted(written.bytes(), image.bytes(), written.sha256()));
             }
             commit(partialFile, image);
             log.info("Image {} is now available on this server", image.name());
@@ -224,19 +224,19 @@ final class LocalImageStore implements ImageJobs {
      * write, because guests and other imports use the same disk.
      */
     void recheckFreeSpace(ByteProgress progress) {
-        requireFreeSpace(progress.percent() < 100 ? progress.total() / 100 : 0);
+        requireFreeSpace(progress.percent() < 100 ? progress.totalBytes() / 100 : 0);
     }
 
     void requireFreeSpace(long bytes) {
-        long free = freeBytes.applyAsLong(paths.root());
-        if (free < bytes + MIN_FREE_BYTES) {
+        long freeBytes = freeBytesIn.applyAsLong(paths.root());
+        if (freeBytes < bytes + MIN_FREE_BYTES) {
             throw new HypervisorException(
                     "The image needs %d MiB in %s on server %s, but only %d MiB are free, of which %d MiB are reserved. Free up space."
                             .formatted(
                                     bytes >> 20,
                                     paths.root(),
                                     settings.serverName(),
-                                    free >> 20,
+                                    freeBytes >> 20,
                                     MIN_FREE_BYTES >> 20),
                     true);
         }
@@ -273,7 +273,7 @@ final class LocalImageStore implements ImageJobs {
             return;
         }
         var archiveDirectory = paths.root().resolve(PREVIOUS_CLUSTER_DIRECTORY);
-        for (var file : files()) {
+        for (var file : listFiles()) {
             var name = file.getFileName().toString();
             if (ClusterImage.isReference(name) && !missingReasons.containsKey(name)) {
                 Files.createDirectories(archiveDirectory);
@@ -285,7 +285,7 @@ final class LocalImageStore implements ImageJobs {
         DurableFile.force(paths.root());
     }
 
-    private List<Path> files() throws IOException {
+    private List<Path> listFiles() throws IOException {
         try (var entries = Files.list(paths.root())) {
             return entries.collect(Collectors.toList());
         }
@@ -339,15 +339,15 @@ final class LocalImageStore implements ImageJobs {
         return missing;
     }
 
-    private void removeUnused(Set<String> registeredImages, Supplier<Set<String>> imagesUsedByVms)
+    private void removeUnused(Set<String> registeredReferences, Supplier<Set<String>> imagesUsedByVms)
             throws IOException {
-        for (var file : files()) {
+        for (var file : listFiles()) {
             var name = file.getFileName().toString();
             if (name.matches("[0-9a-f-]{36}" + Pattern.quote(PARTIAL_SUFFIX))) {
                 if (!activePartialFiles.contains(file)) {
                     Files.deleteIfExists(file);
                 }
-            } else if (registeredImages.contains(name)) {
+            } else if (registeredReferences.contains(name)) {
                 unusedSince.remove(file);
             } else if (ClusterImage.isReference(name)
                     && hasRetentionExpired(file)

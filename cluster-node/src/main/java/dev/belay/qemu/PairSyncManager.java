@@ -264,7 +264,7 @@ final class PairSyncManager {
                                         member.qmp(),
                                         state,
                                         abortCheck,
-                                        member::checkCoordinatorContact,
+                                        member::requireRecentCoordinatorContact,
                                         syncContext)
                                 .run();
                 member.completeSync(PairState.Stage.MOVED);

@@ -57,7 +57,7 @@ public final class QemuInstallation {
      * The inputs that determine a guest's CPU. They can change while the node runs, for example
      * when QEMU is upgraded or the KVM module is loaded.
      */
-    record Platform(QemuBuild currentBuild, boolean hasKvm) {}
+    record Platform(QemuBuild build, boolean hasKvm) {}
 
     public QemuInstallation(QemuSettings settings) {
         this.settings = settings;
@@ -97,7 +97,7 @@ public final class QemuInstallation {
      */
     QemuSettings effectiveSettings() {
         var usableSettings = acceleratorSelector.effectiveSettings(currentBuild());
-        return sandboxSupportByBuild.computeIfAbsent(currentBuild(), _ -> hasSandbox())
+        return sandboxSupportByBuild.computeIfAbsent(currentBuild(), _ -> isBuiltWithSandbox())
                 ? usableSettings
                 : QemuSettingsBuilder.builder(usableSettings)
                         .confinement(new ConfinementSettings(false, List.of()))
@@ -108,7 +108,7 @@ public final class QemuInstallation {
      * Returns whether QEMU was built with its seccomp sandbox. Even without that sandbox, a
      * confined QEMU runs under a seccomp filter that its parent, the watchdog process, applies.
      */
-    private boolean hasSandbox() {
+    private boolean isBuiltWithSandbox() {
         var result =
                 Tool.run(
                         PROBE_TIMEOUT,
@@ -203,7 +203,7 @@ public final class QemuInstallation {
         }
     }
 
-    List<String> problems() {
+    List<String> prerequisiteMessages() {
         return missingPrerequisites().stream().map(MissingPrerequisite::message).toList();
     }
 

@@ -262,7 +262,7 @@ final class QemuInstallations implements QemuBuilds {
                 .qemu()
                 .map(Manifest.WatchedProcess::watchdog)
                 .flatMap(watchdog ->
-                        ReplicaCleaner.readArguments(Path.of("/proc/" + watchdog.pid())).stream()
+                        ReplicaCleaner.readCommandLine(Path.of("/proc/" + watchdog.pid())).stream()
                                 .dropWhile(argument -> !argument.equals(option))
                                 .skip(1)
                                 .findFirst());

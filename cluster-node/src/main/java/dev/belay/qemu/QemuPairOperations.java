@@ -121,7 +121,7 @@ final class QemuPairOperations implements PairOperations {
 
     private void requireLockstepSupport(VmSpec spec, PairPurpose purpose) {
         if (purpose == PairPurpose.LOCKSTEP) {
-            prober.lockstepProblem(spec)
+            prober.vmSpecificLockstepProblem(spec)
                     .ifPresent(reason -> {
                         throw new HypervisorException(reason + ".", true).withGuestNeverRan();
                     });
@@ -273,8 +273,8 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean onPeerSilent(ReplicaId replica) {
-        return pairs.onPeerSilent(replica);
+    public boolean onPeerSilent(ReplicaId replicaId) {
+        return pairs.onPeerSilent(replicaId);
     }
 
     /**
@@ -329,39 +329,39 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {
-        pairs.find(replica)
+    public void onLockstepCommitted(ReplicaId replicaId, ReplicaId peer) {
+        pairs.find(replicaId)
                 .map(PairMember::vouching)
                 .filter(vouching -> vouching.tryBeginRecordingCommit(peer))
                 .ifPresent(vouching ->
                         context.workQueue()
                                 .submitVoid(
-                                        "record that " + replica + " is in lockstep",
-                                        replica.vm(),
+                                        "record that " + replicaId + " is in lockstep",
+                                        replicaId.vm(),
                                         vouching::recordCommit)
                                 .whenComplete((_, _) -> vouching.endRecordingCommit()));
     }
 
     @Override
-    public boolean isPaused(ReplicaId replica) {
+    public boolean isPaused(ReplicaId replicaId) {
         return context.replicas()
-                .find(replica)
+                .find(replicaId)
                 .filter(localReplica -> localReplica.watchdogs().isPaused())
                 .isPresent();
     }
 
     @Override
-    public boolean vouchesFor(ReplicaId replica, ReplicaId peer) {
-        return !context.leases().hasIncarnationEnded(replica.incarnation())
-                && pairs.find(replica)
+    public boolean vouchesFor(ReplicaId replicaId, ReplicaId peer) {
+        return !context.leases().hasIncarnationEnded(replicaId.incarnation())
+                && pairs.find(replicaId)
                         .filter(member -> member.vouching().canVouchFor(peer))
                         .isPresent();
     }
 
     @Override
-    public void onVouchedByPeer(ReplicaId replica, ReplicaId peer, long deadline) {
-        if (!context.leases().hasIncarnationEnded(replica.incarnation())) {
-            pairs.find(replica)
+    public void onVouchedByPeer(ReplicaId replicaId, ReplicaId peer, long deadline) {
+        if (!context.leases().hasIncarnationEnded(replicaId.incarnation())) {
+            pairs.find(replicaId)
                     .ifPresent(member -> member.vouching().onVouchedByPeer(peer, deadline));
         }
     }
@@ -374,7 +374,7 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean isInRestartGracePeriod(ReplicaId replica) {
-        return pairs.find(replica).filter(PairMember::isKeptAliveForRestart).isPresent();
+    public boolean isInRestartGracePeriod(ReplicaId replicaId) {
+        return pairs.find(replicaId).filter(PairMember::isKeptAliveForRestart).isPresent();
     }
 }

@@ -66,7 +66,7 @@ final class QemuProber {
      * immediately.
      */
     private record Backoff(QemuBuild build, Duration delay, TimeMark failedAt) {
-        boolean shouldPostpone(QemuBuild installedBuild) {
+        boolean shouldPostponeProbe(QemuBuild installedBuild) {
             return build.equals(installedBuild) && !failedAt.isOlderThan(delay);
         }
 
@@ -110,7 +110,7 @@ final class QemuProber {
             return Optional.of(toInfo(result, result.lockstepProblem().get()));
         }
         build.filter(installedBuild ->
-                        backoff.filter(lastBackoff -> lastBackoff.shouldPostpone(installedBuild))
+                        backoff.filter(lastBackoff -> lastBackoff.shouldPostponeProbe(installedBuild))
                                 .isEmpty())
                 .filter(_ -> probing.compareAndSet(false, true))
                 .ifPresent(installedBuild ->
@@ -191,7 +191,7 @@ final class QemuProber {
      * VMs are reported by {@link #currentInfo} instead. The first UEFI VM triggers an additional
      * self-test. This method blocks briefly.
      */
-    Optional<String> lockstepProblem(VmSpec spec) {
+    Optional<String> vmSpecificLockstepProblem(VmSpec spec) {
         if (spec.firmware() != Firmware.UEFI) {
             return Optional.empty();
         }
@@ -260,14 +260,14 @@ final class QemuProber {
                 .requireExpectedAccelerator(
                         replica.replicaId(), new PairQmp(replica.replicaId(), replica::qmp));
         var pid = replica.manifest().qemu().orElseThrow().program().pid();
-        var commandLine = ReplicaCleaner.readArguments(Path.of("/proc/" + pid));
+        var commandLine = ReplicaCleaner.readCommandLine(Path.of("/proc/" + pid));
         if (commandLine.isEmpty()) {
             throw new HypervisorException(
                     "%s is not running on this server: process %d has exited"
                             .formatted(replica.replicaId(), pid),
                     false);
         }
-        describeMismatch(
+        describeMachineOrCpuMismatch(
                         commandLine,
                         QemuCommand.machineOption(settings, peerQemu.machine(), spec),
                         cpuOption)
@@ -283,7 +283,7 @@ final class QemuProber {
      * Describes how the machine type or CPU on a running QEMU's command line differs from the given
      * values, or returns empty if they match.
      */
-    static Optional<String> describeMismatch(
+    static Optional<String> describeMachineOrCpuMismatch(
             List<String> commandLine, String machineOption, String cpuOption) {
         var runningMachine = optionValue(commandLine, "-machine");
         // Ignore the accel option, because {@link QemuInstallation#requireExpectedAccelerator}

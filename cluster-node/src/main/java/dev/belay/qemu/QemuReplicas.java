@@ -121,7 +121,7 @@ final class QemuReplicas implements Replicas {
         return VmWorkQueue.runInBackground(
                 "mark the local disks as outdated",
                 () -> {
-                    context.diskCopies().markAllOutdated();
+                    context.diskCopies().markAllRolledBack();
                     return VmWorkQueue.voidResult();
                 });
     }
@@ -200,10 +200,10 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
-    public boolean isJobRunning(DiskJob job) {
+    public boolean isDiskJobRunning(DiskJob job) {
         return switch (job.kind()) {
             case BACKUP, SNAPSHOT -> context.vmsInBackupOrResize().contains(job.replica().vm());
-            case VERIFICATION -> context.vmsInVerification().contains(job.replica().vm());
+            case VERIFICATION -> context.vmsBeingVerified().contains(job.replica().vm());
         };
     }
 
@@ -233,7 +233,7 @@ final class QemuReplicas implements Replicas {
                 }
             }
         }
-        context.packetFilter().openAsync(taps, deadline);
+        context.packetFilter().allowOutputAsync(taps, deadline);
     }
 
     @Override

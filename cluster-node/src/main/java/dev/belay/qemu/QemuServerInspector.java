@@ -100,7 +100,7 @@ final class QemuServerInspector implements ServerInspector {
             // does not have to wait for that test.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
             VmWorkQueue.runInBackground(
-                            "check the installation", context.configuredInstallation()::problems)
+                            "check the installation", context.configuredInstallation()::prerequisiteMessages)
                     .whenComplete((problems, failure) -> {
                         if (failure == null) {
                             initialInstallationProblems.complete(problems);
@@ -177,7 +177,7 @@ final class QemuServerInspector implements ServerInspector {
                     }
                     // A UEFI VM needs an additional lockstep self-test. Trigger that test now, so
                     // that its result is ready when the VM needs a secondary.
-                    prober.lockstepProblem(spec);
+                    prober.vmSpecificLockstepProblem(spec);
                     var problems =
                             specCheckCache.problems(
                                     context.diskCopies().withoutUnneededImages(spec));
@@ -216,7 +216,7 @@ final class QemuServerInspector implements ServerInspector {
         return installationProblems().isEmpty()
                         && context.configuredInstallation().hasAllExecutables()
                 ? List.of()
-                : context.configuredInstallation().problems();
+                : context.configuredInstallation().prerequisiteMessages();
     }
 
     @Override

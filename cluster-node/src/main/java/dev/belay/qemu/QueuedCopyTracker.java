@@ -36,9 +36,9 @@ final class QueuedCopyTracker implements CopyMonitor {
      * later start could be a failover, which must not be delayed.
      */
     void prepareDisks(DiskFiles disks, Epoch epoch, DiskHistory history) throws IOException {
-        mayBeQueued = !history.hasRun();
+        mayBeQueued = !history.hasVmRun();
         try {
-            disks.prepare(spec, epoch, history, this);
+            disks.prepareForStart(spec, epoch, history, this);
         } finally {
             progress = Optional.empty();
         }
@@ -58,11 +58,11 @@ final class QueuedCopyTracker implements CopyMonitor {
 
     @Override
     public void onProgress(ByteProgress copied) {
-        progress = Optional.of(TransferProgress.of(copied.done(), copied.total()));
+        progress = Optional.of(TransferProgress.of(copied.doneBytes(), copied.totalBytes()));
     }
 
     @Override
-    public void runWhenAdmitted(long bytes, Await.Step copy) throws IOException {
+    public void runWhenCopySlotIsFree(long bytes, Await.Step copy) throws IOException {
         if (mayBeQueued) {
             admissionControl(queue, spec.priority(), "disk copies")
                     .run(bytes, this::onWaiting, copy);
@@ -86,8 +86,8 @@ final class QueuedCopyTracker implements CopyMonitor {
         };
     }
 
-    private void onWaiting(String blockingJobs) {
+    private void onWaiting(String jobsAhead) {
         cancellationCheck.run();
-        progress = Optional.of(TransferProgress.queued(blockingJobs));
+        progress = Optional.of(TransferProgress.queued(jobsAhead));
     }
 }

@@ -29,7 +29,7 @@ import java.util.function.Supplier;
  * methods block.
  */
 record ReplicaProcesses(
-        QemuSettings settings, Replica replica, LongSupplier leaseDeadline, Runnable abortCheck) {
+        QemuSettings settings, Replica replica, LongSupplier leaseDeadline, Runnable throwIfAborted) {
     void start(Role role, List<String> command) throws IOException {
         var environment =
                 role == Role.QEMU
@@ -56,7 +56,7 @@ record ReplicaProcesses(
     }
 
     private long leaseDeadlineUnlessAborted() {
-        abortCheck.run();
+        throwIfAborted.run();
         return leaseDeadline.getAsLong();
     }
 
@@ -91,7 +91,7 @@ record ReplicaProcesses(
     void awaitSocket(String programName, Role role, Path socket) {
         var deadline = TimeMark.after(settings.timeout());
         while (!Files.exists(socket)) {
-            abortCheck.run();
+            throwIfAborted.run();
             if (WatchdogStatus.read(replica.files().watchdogStatus(role))
                     .map(WatchdogStatus::hasExited)
                     .orElse(true)) {

@@ -345,7 +345,7 @@ final class ReplicaReattacher {
         } else {
             // The earlier node process may have kept the tap devices for a VM restart, and then
             // died before that restart.
-            context.cleaner().removeTaps(manifest);
+            context.cleaner().removeExistingTaps(manifest);
         }
         return new ReplicaStatus(
                 manifest.replicaId(), false, manifest.exitReason().orElse("ended"));

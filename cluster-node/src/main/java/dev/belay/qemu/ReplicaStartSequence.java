@@ -77,7 +77,7 @@ final class ReplicaStartSequence {
     private final LongSupplier leaseDeadline;
 
     /** Throws if the start has been aborted. */
-    private final Runnable abortCheck;
+    private final Runnable throwIfAborted;
 
     private final DiskFiles diskFiles;
     private final QueuedCopyTracker copyTracker;
@@ -108,7 +108,7 @@ final class ReplicaStartSequence {
             ReplicaCleaner cleaner,
             Replica replica,
             LongSupplier leaseDeadline,
-            Runnable abortCheck,
+            Runnable throwIfAborted,
             QueuedCopyTracker copyTracker) {
         this.copyTracker = copyTracker;
         this.settings = installation.settings();
@@ -117,11 +117,11 @@ final class ReplicaStartSequence {
         this.cleaner = cleaner;
         this.replica = replica;
         this.leaseDeadline = leaseDeadline;
-        this.abortCheck = abortCheck;
+        this.throwIfAborted = throwIfAborted;
         this.diskFiles = new DiskFiles(settings);
         this.fileAccess = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
-        this.processes = new ReplicaProcesses(settings, replica, leaseDeadline, abortCheck);
+        this.processes = new ReplicaProcesses(settings, replica, leaseDeadline, throwIfAborted);
         this.clusterVersion = clusterVersion;
     }
 
@@ -187,7 +187,7 @@ final class ReplicaStartSequence {
     private void startOnQemu(DiskHistory history) throws IOException {
         var replicaId = replica.replicaId();
         var spec = replica.spec();
-        abortCheck.run();
+        throwIfAborted.run();
         // Set up storage and network in parallel. They are independent, and each spawns several
         // processes.
         Await.runConcurrently(
@@ -198,14 +198,14 @@ final class ReplicaStartSequence {
                                 spec,
                                 prepareDisksNowOrDefer(history),
                                 allDiskIndexes(spec),
-                                history.hasRun()
-                                        && !DiskFiles.writableSharedIndexes(spec).isEmpty());
+                                history.hasVmRun()
+                                        && !DiskFiles.writableSharedDiskIndexes(spec).isEmpty());
                         new StorageDaemon(settings, replica.storageQmp())
-                                .handOverToQemu(replicaId, spec, allDiskIndexes(spec));
+                                .handOverFastPathDisks(replicaId, spec, allDiskIndexes(spec));
                     }
                 },
                 () -> connectNetwork(spec));
-        abortCheck.run();
+        throwIfAborted.run();
         var qmp =
                 spec.adopted().isPresent()
                         ? launchQemuInLibvirt(false, Map.of())
@@ -219,8 +219,8 @@ final class ReplicaStartSequence {
                                         replica.taps(),
                                         replica.manifest().nbdPort()));
         BootIndexes.restoreRegularOrderAtNextReset(spec, qmp, GUEST_RESUME_TIMEOUT);
-        abortCheck.run();
-        packetFilter.openAndWait(replica.taps(), leaseDeadline.getAsLong());
+        throwIfAborted.run();
+        packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.getAsLong());
         // Final lease check before the guest can send anything (safety.md 11).
         replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         diskFiles.markInUse(replicaId);
@@ -244,7 +244,7 @@ final class ReplicaStartSequence {
      * created again.
      */
     private DiskPreparer prepareDisksNowOrDefer(DiskHistory history) throws IOException {
-        if (history.hasRun() && history.newDiskNames().isEmpty()) {
+        if (history.hasVmRun() && history.newDiskNames().isEmpty()) {
             return (_, epoch) -> copyTracker.prepareDisks(diskFiles, epoch, history);
         }
         copyTracker.prepareDisks(diskFiles, replica.replicaId().epoch(), history);
@@ -255,19 +255,19 @@ final class ReplicaStartSequence {
         var spec = replica.spec();
         // On Xen, the storage daemon needs root privileges to mount its exports.
         confined = false;
-        abortCheck.run();
+        throwIfAborted.run();
         startStorage(
                 replica.replicaId(),
                 spec,
                 prepareDisksNowOrDefer(history),
                 allDiskIndexes(spec),
-                history.hasRun());
+                history.hasVmRun());
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
         packetFilter.uninstall(replica.taps());
         packetFilter.install(replica.taps(), false);
-        abortCheck.run();
-        packetFilter.openAndWait(replica.taps(), leaseDeadline.getAsLong());
+        throwIfAborted.run();
+        packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.getAsLong());
         replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         replica.onGuestStarting();
         guestMayHaveRun = true;
@@ -296,10 +296,10 @@ final class ReplicaStartSequence {
                                 installation.machineType(firmware()),
                                 replica.manifest(),
                                 replica.files()));
-        abortCheck.run();
+        throwIfAborted.run();
         var pairQmp = new PairQmp(replica.replicaId(), () -> qmp);
         var address = new ColoSecondary(settings, replica).listen(pairQmp);
-        offerPartialResync(pairQmp, PairPurpose.LOCKSTEP);
+        offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP);
         markPrepared(primary, address);
     }
 
@@ -310,10 +310,10 @@ final class ReplicaStartSequence {
                         baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),
                 DiskFiles.concurrentlyOpenableIndexes(spec),
                 false);
-        fileAccess.allowDisks(DiskFiles.writableSharedIndexes(spec));
+        fileAccess.allowDisks(DiskFiles.writableSharedDiskIndexes(spec));
         var qmp = launchTargetQemu(diskFiles.sizesOfDisksOpenedAfterMigration(spec));
-        abortCheck.run();
-        offerPartialResync(storageQmp(), PairPurpose.MIGRATION);
+        throwIfAborted.run();
+        offerIncrementalResync(storageQmp(), PairPurpose.MIGRATION);
         markPrepared(
                 primary,
                 new MigrationTarget(settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
@@ -327,7 +327,7 @@ final class ReplicaStartSequence {
             boolean dropIncomparableTraffic)
             throws IOException {
         var spec = replica.spec();
-        abortCheck.run();
+        throwIfAborted.run();
         Await.runConcurrently(
                 () -> {
                     if (!spec.disks().isEmpty()) {
@@ -335,7 +335,7 @@ final class ReplicaStartSequence {
                     }
                 },
                 () -> createMutedTaps(dropIncomparableTraffic));
-        abortCheck.run();
+        throwIfAborted.run();
     }
 
     /**
@@ -367,14 +367,14 @@ final class ReplicaStartSequence {
     private void startMirror(ReplicaId primary, DiskHistory history) throws IOException {
         var replicaId = replica.replicaId();
         var spec = replica.spec();
-        abortCheck.run();
+        throwIfAborted.run();
         startStorage(
                 replicaId,
                 spec,
                 (vmSpec, epoch) -> baseEpoch = diskFiles.prepareMirror(vmSpec, epoch, history),
                 spec.mirroredDiskIndexes());
-        abortCheck.run();
-        offerPartialResync(storageQmp(), PairPurpose.MIRROR);
+        throwIfAborted.run();
+        offerIncrementalResync(storageQmp(), PairPurpose.MIRROR);
         replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         var address =
                 PairAddress.forMirror(settings.nbdAddress(), replica.manifest().nbdPort())
@@ -397,7 +397,7 @@ final class ReplicaStartSequence {
      * Exports a flush counter and disk checksums, so that the primary can copy only the blocks that
      * differ.
      */
-    private void offerPartialResync(PairQmp exporterQmp, PairPurpose purpose) throws IOException {
+    private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose) throws IOException {
         FlushCounter.export(settings, replica, exporterQmp, clusterVersion);
         ChecksumProvider.offerForSync(settings, replica, exporterQmp, purpose);
     }
@@ -414,7 +414,7 @@ final class ReplicaStartSequence {
             confined = confinement.shouldConfine();
             replica.saveManifest(replica.manifest().withTaps(taps));
             createMutedTaps(false);
-            abortCheck.run();
+            throwIfAborted.run();
             var qmp = launchTargetQemu(Map.of());
             return new MigrationTarget(
                             settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
@@ -457,7 +457,7 @@ final class ReplicaStartSequence {
         for (int i = 0; i < nics.size(); i++) {
             var tap = replica.taps().get(i);
             packetFilter.setIpv6Rule(tap, Ipv6Rule.forStandaloneGuest(nics.get(i)));
-            VlanPort.configure(tap, nics.get(i));
+            VlanPort.recreateDevices(tap, nics.get(i));
         }
     }
 
@@ -516,7 +516,7 @@ final class ReplicaStartSequence {
                     preparer.prepare(spec, replicaId.epoch());
                     fileAccess.allowDisks(exportedDiskIndexes);
                 });
-        abortCheck.run();
+        throwIfAborted.run();
         var storage = new StorageDaemon(settings, qmp.get());
         var port =
                 mayBeLocked
@@ -526,7 +526,7 @@ final class ReplicaStartSequence {
                                 diskFiles,
                                 exportedDiskIndexes,
                                 DISK_LOCK_TIMEOUT,
-                                abortCheck)
+                                throwIfAborted)
                         : storage.listenAndExport(replicaId, spec, diskFiles, exportedDiskIndexes);
         replica.saveManifest(replica.manifest().withNbdPort(port));
     }
@@ -569,7 +569,7 @@ final class ReplicaStartSequence {
         }
         processes.attachWatchdog(replica.libvirt().launchQemu(directory, arguments));
         var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);
-        LibvirtGuest.closePlaceholders(qmp, directory);
+        LibvirtGuest.closePlaceholderDisks(qmp, directory);
         return qmp;
     }
 
@@ -594,7 +594,7 @@ final class ReplicaStartSequence {
         var emulator = new TpmEmulator(installation.settings(), replica);
         emulator.prepare(confined);
         if (!receivesMigration) {
-            emulator.restore();
+            emulator.restoreState();
         }
         processes.start(Role.TPM, emulator.command());
         processes.awaitSocket("The TPM emulator", Role.TPM, replica.files().tpmSocket());

@@ -205,7 +205,7 @@ final class ReplicaTerminator {
                                                 .toList();
                                 if (manifests.stream()
                                         .allMatch(manifest -> manifest.phase() == Phase.ENDED)) {
-                                    manifests.forEach(context.cleaner()::removeTaps);
+                                    manifests.forEach(context.cleaner()::removeExistingTaps);
                                 }
                             });
         } catch (IOException | RuntimeException e) {

@@ -59,7 +59,7 @@ final class SoloTransition {
         var replica = member.replica();
         replica.watchdogs().extendDeadline(leaseDeadline.applyAsLong(winner));
         if (member.state().isSecondary()) {
-            requireGuestState(member);
+            requireCanTakeOver(member);
         }
         member.beginLeavingPair();
         GuestPriority.boost(replica);
@@ -102,7 +102,7 @@ final class SoloTransition {
      * Throws if the member is only a disk mirror, or is a lockstep secondary that never reached
      * lockstep. This method does not check a migration target.
      */
-    private static void requireGuestState(PairMember member) {
+    private static void requireCanTakeOver(PairMember member) {
         if (member.state().secondaryAddress().isMirror()) {
             throw new HypervisorException(
                     member.replica().replicaId()
@@ -124,6 +124,6 @@ final class SoloTransition {
     /** Lets the guest's packets through the packet filter until the lease deadline. */
     private void unblockNetworkOutput(Replica replica) {
         packetFilter.unmute(replica.taps());
-        packetFilter.openAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));
+        packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));
     }
 }

@@ -77,7 +77,7 @@ public final class SpecCheck {
         if (spec.disks().size() > maxDisks) {
             problems.add("A VM can have at most " + maxDisks + " disks.");
         }
-        if (spec.boot().isEmpty() && spec.disks().isEmpty()) {
+        if (spec.kernelBoot().isEmpty() && spec.disks().isEmpty()) {
             problems.add("The VM has neither a kernel nor a disk to boot from.");
         }
         spec.nics().forEach(nic -> validate(nic, problems));
@@ -150,14 +150,14 @@ public final class SpecCheck {
         if (!problems.isEmpty()) {
             return List.copyOf(problems);
         }
-        spec.boot()
+        spec.kernelBoot()
                 .ifPresent(boot -> {
                     checkReadable("kernel", boot.kernel(), problems);
                     if (!boot.initrd().isBlank()) {
                         checkReadable("initrd", boot.initrd(), problems);
                     }
                 });
-        settings.uefi()
+        settings.uefiFiles()
                 .firmwareImage(spec.firmware())
                 .filter(firmwareFile -> !Files.isReadable(firmwareFile))
                 .map(
@@ -266,7 +266,7 @@ public final class SpecCheck {
 
     private void checkBootDiskMatchesFirmware(
             VmSpec spec, List<String> problems, List<String> warnings) {
-        if (spec.boot().isPresent()
+        if (spec.kernelBoot().isPresent()
                 || spec.adopted().isPresent()
                 || BootOrder.firstAttachedDisk(spec).flatMap(DiskSpec::path).isEmpty()) {
             return;
@@ -299,7 +299,7 @@ public final class SpecCheck {
 
     private void checkNewDisk(
             VmName vm, DiskSpec disk, List<String> problems, List<String> warnings) {
-        var imageProblem = disk.path().flatMap(path -> imageCheck.newDiskProblem(disk, path));
+        var imageProblem = disk.path().flatMap(path -> imageCheck.problemForNewDisk(disk, path));
         imageProblem.ifPresent(problems::add);
         // An imported disk is already stored on this server, so it needs no additional space.
         if (imageProblem.isPresent()

@@ -72,7 +72,7 @@ final class SpecCheckCache {
     private static List<String> fingerprint(VmSpec spec) {
         var files =
                 Stream.concat(
-                        spec.boot().stream()
+                        spec.kernelBoot().stream()
                                 .flatMap(boot -> Stream.of(boot.kernel(), boot.initrd())),
                         spec.files());
         return Stream.concat(

@@ -37,7 +37,7 @@ public final class TrialTpm implements Closeable {
     /** The watchdog terminates the emulator after this time, even if the node has exited. */
     private static final Duration LIFETIME = Duration.ofMinutes(4);
 
-    private static final int CMD_INIT = 2;
+    private static final int SWTPM_CMD_INIT = 2;
 
     private final QemuSettings settings;
     private final Path directory = Files.createTempDirectory(Path.of("/run"), "belay-tpm-");
@@ -79,7 +79,7 @@ public final class TrialTpm implements Closeable {
             var socket = tpm.directory.resolve("tpm.sock");
             var command = TpmEmulator.command(settings, spec, socket);
             tpm.start(command, socket);
-            if (!tryInitialize(socket)) {
+            if (!tryInitializeTpm(socket)) {
                 throw new HypervisorException(
                         "%s cannot load the TPM state in %s: %s. If swtpm 0.10 or later wrote it, add its <profile> to the TPM's <backend> with virsh edit. Otherwise suspend BitLocker or similar, and replace the TPM."
                                 .formatted(command.getFirst(), stateFile, tpm.firstLogLine()),
@@ -129,9 +129,9 @@ public final class TrialTpm implements Closeable {
         }
     }
 
-    private static boolean tryInitialize(Path socket) {
+    private static boolean tryInitializeTpm(Path socket) {
         try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
-            channel.write(ByteBuffer.allocate(2 * Integer.BYTES).putInt(0, CMD_INIT));
+            channel.write(ByteBuffer.allocate(2 * Integer.BYTES).putInt(0, SWTPM_CMD_INIT));
             return new DataInputStream(Channels.newInputStream(channel)).readInt() == 0;
         } catch (IOException _) {
             return false;

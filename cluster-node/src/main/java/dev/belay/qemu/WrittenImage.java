@@ -18,9 +18,9 @@ import java.util.function.LongConsumer;
 /**
  * The size and checksum of an image file that has been written durably.
  *
- * @param checksum the file's SHA-256, in hexadecimal
+ * @param sha256 the file's SHA-256, in hexadecimal
  */
-record WrittenImage(long bytes, String checksum) {
+record WrittenImage(long bytes, String sha256) {
     private static final int BLOCK_BYTES = 64 * 1024;
 
     /**

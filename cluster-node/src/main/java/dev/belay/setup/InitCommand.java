@@ -50,7 +50,7 @@ public final class InitCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         var commandLine = spec.commandLine();
-        return LocalHost.runAndReport(
+        return LocalHost.runAndReportErrors(
                 commandLine.getErr(),
                 () -> {
                     var dataDir = LocalHost.requireUnusedDataDir(machineOptions.configFile());

@@ -84,7 +84,7 @@ public final class JoinCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         var commandLine = spec.commandLine();
-        return LocalHost.runAndReport(
+        return LocalHost.runAndReportErrors(
                 commandLine.getErr(),
                 () -> {
                     var configFile = machineOptions.configFile();
@@ -186,7 +186,7 @@ public final class JoinCommand implements Callable<Integer> {
                                         joinPort,
                                         JoinPort.PATH));
         var pinnedTls =
-                ClientTls.pinnedToIfPresent(
+                ClientTls.pinnedOrTrustingAll(
                         Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
         try {
             var client =

@@ -48,7 +48,7 @@ final class LocalHost {
     }
 
     /** Runs the action, prints the message of any expected failure, and returns the exit code. */
-    static int runAndReport(PrintWriter err, Action action) throws InterruptedException {
+    static int runAndReportErrors(PrintWriter err, Action action) throws InterruptedException {
         try {
             action.run();
             return 0;

@@ -65,20 +65,20 @@ final class InternalDisks {
             List<DiskSpec> declaredDisks,
             DiskSpec internalDisk,
             boolean isNeeded,
-            String setting,
+            String enablingSetting,
             FieldReader fields) {
         for (int i = 0; i < declaredDisks.size(); i++) {
             var disk = declaredDisks.get(i);
             var field = "disks[%d]".formatted(i);
             boolean usesInternalBus = disk.bus() == internalDisk.bus();
-            if (usesInternalBus && !(isNeeded && isValidInternalDisk(disk, internalDisk))) {
+            if (usesInternalBus && !(isNeeded && canServeAsInternalDisk(disk, internalDisk))) {
                 fields.addError(
                         field + ".bus",
                         "%s is reserved for the disk '%s', which Belay adds automatically for %s; remove this disk, or use virtio or sata"
                                 .formatted(
                                         internalDisk.bus().name().toLowerCase(Locale.ROOT),
                                         internalDisk.name(),
-                                        setting));
+                                        enablingSetting));
             } else if (isNeeded && !usesInternalBus && disk.name().equals(internalDisk.name())) {
                 fields.addError(
                         field + ".name",
@@ -93,7 +93,7 @@ final class InternalDisks {
      * exceed the internal disk's size. UEFI expects its variables at a fixed address and would not
      * find them in a larger flash device.
      */
-    private static boolean isValidInternalDisk(DiskSpec disk, DiskSpec internalDisk) {
+    private static boolean canServeAsInternalDisk(DiskSpec disk, DiskSpec internalDisk) {
         return disk.name().equals(internalDisk.name())
                 && disk.kind() == DiskKind.MIRRORED
                 && disk.sizeMiB() <= internalDisk.sizeMiB();

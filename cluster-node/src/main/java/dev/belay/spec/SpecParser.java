@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 public final class SpecParser {
     private static final int MAX_VMS_PER_REQUEST = 50;
 
-    private static final String EXPECTED_CONTENT = "fields like name and memoryMiB";
+    private static final String EXPECTED_FIELDS_HINT = "fields like name and memoryMiB";
 
     private SpecParser() {}
 
@@ -53,7 +53,7 @@ public final class SpecParser {
             if (documents.size() > 1 || firstDocument.isArray()) {
                 return parseList(flatten(documents).toList());
             }
-            return SpecReader.read(DocumentParser.requireObject(firstDocument, EXPECTED_CONTENT));
+            return SpecReader.read(DocumentParser.requireObject(firstDocument, EXPECTED_FIELDS_HINT));
         } catch (UnreadableInputException e) {
             return new Malformed(e.reason());
         }
@@ -91,7 +91,7 @@ public final class SpecParser {
         var names = new HashSet<String>();
         for (int i = 0; i < entries.size(); i++) {
             try {
-                DocumentParser.requireObject(entries.get(i), EXPECTED_CONTENT);
+                DocumentParser.requireObject(entries.get(i), EXPECTED_FIELDS_HINT);
             } catch (UnreadableInputException e) {
                 return new Malformed("list entry %d is invalid: %s".formatted(i + 1, e.reason()));
             }

@@ -98,7 +98,7 @@ public final class SpecReader {
     private VmSpec readSpec() {
         var name = readName();
         int cpus = vmFields.number("cpus", 1, MAX_CPUS, Optional.of(1));
-        int memoryMib =
+        int memoryMiB =
                 vmFields.mebibytes("memoryMiB", MIN_MEMORY_MIB, MAX_MEMORY_MIB, Optional.empty());
         var level = vmFields.choice("level", EnumChoice.LEVEL).orElse(ProtectionLevel.RESTART);
         int priority = vmFields.number("priority", 0, 1000, Optional.of(100));
@@ -135,12 +135,12 @@ public final class SpecReader {
         var hardware = HardwareReader.read(vmFields, guestOs);
         var description = VmMetadataReader.readDescription(vmFields);
         var tags = VmMetadataReader.readTags(vmFields);
-        var startAfter = VmMetadataReader.readStartAfter(vmFields);
+        var startAfter = VmMetadataReader.readStartDependencies(vmFields);
         var bootOrder = DeviceReader.readBootOrder(vmFields);
         vmFields.rejectUnknownFields(isApiOutput ? API_OUTPUT_FIELDS : Set.of());
-        return VmSpec.of(name, memoryMib)
+        return VmSpec.of(name, memoryMiB)
                 .withCpus(cpus)
-                .withBoot(kernelBoot)
+                .withKernelBoot(kernelBoot)
                 .withDisks(InternalDisks.addTo(disks, firmware, hardware, vmFields))
                 .withHardware(hardware)
                 .withDescription(description)
@@ -289,9 +289,9 @@ public final class SpecReader {
 
     /**
      * Reads a device's name. If the name is invalid, the error suggests a valid name, which may
-     * start with {@code deviceType}.
+     * start with {@code suggestedPrefix}.
      */
-    private static String readDeviceName(FieldReader device, String deviceType) {
+    private static String readDeviceName(FieldReader device, String suggestedPrefix) {
         var expected = "1 to 31 letters, digits or '-', starting with a letter";
         var name = device.required("name", device.text("name", 200), expected);
         if (!name.isEmpty() && !DEVICE_NAME_PATTERN.matcher(name).matches()) {
@@ -301,7 +301,7 @@ public final class SpecReader {
                             .formatted(
                                     expected,
                                     FieldReader.toDisplayText(name),
-                                    NameSuggestion.messageSuffix(name, deviceType)));
+                                    NameSuggestion.messageSuffix(name, suggestedPrefix)));
         }
         return name;
     }

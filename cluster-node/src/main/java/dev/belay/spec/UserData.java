@@ -83,7 +83,7 @@ final class UserData {
             return Optional.of(
                     "cloud-init ignores it. Its first line must be exactly #cloud-config, or #! for a script; put comments below");
         }
-        return checkYaml(
+        return findYamlProblem(
                 text,
                 entries ->
                         Optional.of(
@@ -93,7 +93,7 @@ final class UserData {
 
     /** Returns why a network configuration cannot work, or empty if it looks valid. */
     static Optional<String> findNetworkConfigProblem(String text) {
-        return checkYaml(
+        return findYamlProblem(
                 text,
                 rootEntries -> {
                     var entries =
@@ -113,15 +113,15 @@ final class UserData {
     }
 
     /**
-     * Returns the YAML syntax error, if any, or else the result of applying {@code check} to the
+     * Returns the YAML syntax error, if any, or else the result of applying {@code findEntryProblem} to the
      * top-level entries. Does not construct objects or expand aliases.
      */
-    private static Optional<String> checkYaml(
-            String text, Function<Map<String, Node>, Optional<String>> check) {
+    private static Optional<String> findYamlProblem(
+            String text, Function<Map<String, Node>, Optional<String>> findEntryProblem) {
         try {
             return switch (new Yaml(new LoaderOptions()).compose(new StringReader(text))) {
-                case null -> check.apply(Map.of());
-                case MappingNode mapping -> check.apply(entriesOf(mapping));
+                case null -> findEntryProblem.apply(Map.of());
+                case MappingNode mapping -> findEntryProblem.apply(entriesOf(mapping));
                 default ->
                         Optional.of(
                                 "cloud-init ignores it. Use 'key: value' lines, with a space after the colon");

@@ -38,7 +38,7 @@ public final class VmMetadataReader {
                 text -> Optional.of(text).filter(LABEL_PATTERN.asMatchPredicate()));
     }
 
-    public static List<VmName> readStartAfter(FieldReader fields) {
+    public static List<VmName> readStartDependencies(FieldReader fields) {
         return readList(
                 fields,
                 "after",

@@ -55,14 +55,14 @@ public final class ClientTls {
      * not verified.
      */
     public static SSLContext pinnedTo(Fingerprint fingerprint) {
-        return pinnedToIfPresent(Optional.of(fingerprint));
+        return pinnedOrTrustingAll(Optional.of(fingerprint));
     }
 
     /**
      * Returns a context that trusts only the certificate with this fingerprint. Without a
      * fingerprint, the context trusts any certificate.
      */
-    public static SSLContext pinnedToIfPresent(Optional<Fingerprint> fingerprint) {
+    public static SSLContext pinnedOrTrustingAll(Optional<Fingerprint> fingerprint) {
         return createContext(new PinningTrustManager(fingerprint));
     }
 

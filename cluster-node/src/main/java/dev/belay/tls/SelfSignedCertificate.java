@@ -54,7 +54,7 @@ public final class SelfSignedCertificate {
     private static final String PEM_FILE = "endpoint.pem";
 
     private static final String ALIAS = "endpoint";
-    private static final Duration VALIDITY = Duration.ofDays(3650);
+    private static final Duration LIFETIME = Duration.ofDays(3650);
 
     /**
      * How far in the past the validity starts, to allow for clock skew between a new server and its
@@ -153,7 +153,7 @@ public final class SelfSignedCertificate {
         generator.setIssuer(subject);
         generator.setSubject(subject);
         generator.setStartDate(new Time(Date.from(now.minus(BACKDATING))));
-        generator.setEndDate(new Time(Date.from(now.plus(VALIDITY))));
+        generator.setEndDate(new Time(Date.from(now.plus(LIFETIME))));
         generator.setSignature(algorithm);
         generator.setSubjectPublicKeyInfo(
                 SubjectPublicKeyInfo.getInstance(keyPair.getPublic().getEncoded()));

@@ -23,7 +23,7 @@ final class NftTables {
     private static final byte FAMILY_INET = 1;
     private static final short NFTA_TABLE_NAME = 1;
     private static final short NLMSG_ERROR = 2;
-    private static final int NO_SUCH_TABLE = -2;
+    private static final int NEGATED_ENOENT = -2;
 
     /** The size of {@code struct nlmsghdr} plus {@code struct nfgenmsg}. */
     private static final int HEADER_BYTES = 20;
@@ -55,7 +55,7 @@ final class NftTables {
                 return true;
             }
             int negatedErrno = response.getInt(16);
-            if (negatedErrno != NO_SUCH_TABLE) {
+            if (negatedErrno != NEGATED_ENOENT) {
                 throw new IOException("cannot query nftables tables: error " + -negatedErrno);
             }
             return false;

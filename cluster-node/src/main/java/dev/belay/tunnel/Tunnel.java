@@ -373,7 +373,7 @@ public final class Tunnel {
         rotateKeyIfRequested(self, desiredState, allNodesUp);
         boolean hasPlaintextPeers =
                 desiredState.enabled()
-                        && plan.peers().stream().anyMatch(peer -> !peer.sendEncrypted());
+                        && plan.peers().stream().anyMatch(peer -> !peer.requiresEncryption());
         var newPlan =
                 plan.nextPlan(
                         desiredState,
@@ -442,7 +442,7 @@ public final class Tunnel {
         var statuses = TunnelDevice.peerStatuses(tools);
         var connectedPeers =
                 plan.peers().stream()
-                        .filter(peer -> !peer.sendEncrypted())
+                        .filter(peer -> !peer.requiresEncryption())
                         .filter(peer ->
                                 Optional.ofNullable(statuses.get(peer.key()))
                                         .filter(TunnelDevice.PeerStatus::hasHandshake)
@@ -497,7 +497,7 @@ public final class Tunnel {
                         ? encryptionEnabled
                         : (isPlanApplied
                                 && plan.peers().size() == otherNodeCount
-                                && plan.peers().stream().allMatch(TunnelPeer::sendEncrypted));
+                                && plan.peers().stream().allMatch(TunnelPeer::requiresEncryption));
         if (cachedPublicKey.isEmpty()) {
             cachedPublicKey = key.map(TunnelKey::publicKey).orElse("");
         }

@@ -271,7 +271,7 @@ final class TunnelDevice {
                         .formatted(BYPASS_RULE_PRIORITY, CONTAINER_FENCING_PORT));
         runOrThrow(
                 peers.stream()
-                        .filter(TunnelPeer::sendEncrypted)
+                        .filter(TunnelPeer::requiresEncryption)
                         .map(peer ->
                                 "route replace unreachable %s/32 metric 9999 table %d %s\n"
                                         .formatted(peer.address(), PEER_TABLE, KERNEL_PROTOCOL))
@@ -297,7 +297,7 @@ final class TunnelDevice {
                                     PROBE_PRIORITY_AND_TABLE,
                                     KERNEL_PROTOCOL));
             var directRoute = Optional.ofNullable(directRoutes.get(peer.address()));
-            if (peer.sendEncrypted()) {
+            if (peer.requiresEncryption()) {
                 routes.append(
                         "route replace %s/32 dev %s src %s table %d %s\n"
                                 .formatted(
@@ -348,7 +348,7 @@ final class TunnelDevice {
                                         .formatted(
                                                 peer.address(),
                                                 source,
-                                                peer.sendEncrypted()
+                                                peer.requiresEncryption()
                                                         ? ""
                                                         : " sport " + wireGuardPort))
                         .collect(joining());
@@ -388,7 +388,7 @@ final class TunnelDevice {
         var peerAddresses = peers.stream().map(TunnelPeer::address).toList();
         var plaintextAddresses =
                 peers.stream()
-                        .filter(peer -> !peer.sendEncrypted())
+                        .filter(peer -> !peer.requiresEncryption())
                         .map(TunnelPeer::address)
                         .toList();
         var table =

@@ -102,7 +102,7 @@ public final class TunnelFirewall {
             LOG.warn("firewall rules were changed externally, so Belay's ports were briefly open");
         }
         boolean succeeded =
-                recordResult(
+                checkAndLogResult(
                         tools.run(rules, List.of("nft", "-f", "-")),
                         arePortsClosed
                                 ? "cannot update the rules that close Belay's ports"
@@ -111,7 +111,7 @@ public final class TunnelFirewall {
     }
 
     void openPorts() {
-        if (!arePortsClosed() || recordResult(removeRules(tools), "cannot reopen Belay's ports")) {
+        if (!arePortsClosed() || checkAndLogResult(removeRules(tools), "cannot reopen Belay's ports")) {
             appliedRules = "";
         }
     }
@@ -124,7 +124,7 @@ public final class TunnelFirewall {
     }
 
     /** Returns whether nft succeeded. Only the first of several consecutive failures is logged. */
-    private boolean recordResult(SystemTools.Result result, String errorMessage) {
+    private boolean checkAndLogResult(SystemTools.Result result, String errorMessage) {
         if (!result.ok() && !lastUpdateFailed) {
             LOG.error(
                     "{}; retrying every second. nft: {}",

@@ -104,7 +104,7 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
                     (portsClosed && !isBootstrap()) || encryption.mayClosePlaintextPorts());
         }
         boolean isTunnelUnused =
-                peers.stream().noneMatch(TunnelPeer::sendEncrypted)
+                peers.stream().noneMatch(TunnelPeer::requiresEncryption)
                         && nodeKeys.stream()
                                 .noneMatch(nodeKey ->
                                         nodeKey.sendsEncrypted() || nodeKey.portsClosed());
@@ -145,13 +145,13 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
         return equals(BOOTSTRAP);
     }
 
-    private TunnelPeer toPeer(NodeKey nodeKey, boolean sendEncrypted) {
+    private TunnelPeer toPeer(NodeKey nodeKey, boolean requiresEncryption) {
         var peer =
                 new TunnelPeer(
                         nodeKey.node().value(),
                         nodeKey.address(),
                         nodeKey.key(),
-                        sendEncrypted,
+                        requiresEncryption,
                         nodeKey.nextKey());
         // A peer that has already used its next key has discarded the old key, even if the journal
         // does not show that yet.
@@ -182,7 +182,7 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     private boolean sendsEncryptedTo(NodeKey nodeKey) {
         return peers.stream()
                 .anyMatch(
-                        peer -> peer.sendEncrypted() && peer.name().equals(nodeKey.node().value()));
+                        peer -> peer.requiresEncryption() && peer.name().equals(nodeKey.node().value()));
     }
 
     public static TunnelPlan read(Path file) throws IOException {
@@ -231,7 +231,7 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
                                                 peer.name(),
                                                 peer.address(),
                                                 peer.key(),
-                                                peer.sendEncrypted()
+                                                peer.requiresEncryption()
                                                         ? SEND_ENCRYPTED_TOKEN
                                                         : RECEIVE_ONLY_TOKEN,
                                                 peer.nextKey()

@@ -25,7 +25,7 @@ public record WireGuard(Implementation implementation, String reason) {
          * A userspace program, which needs several times as much CPU time as the kernel's
          * implementation.
          */
-        PROGRAM,
+        USERSPACE,
         NONE,
         /**
          * The probe timed out or failed unexpectedly. WireGuard may be available nonetheless, so
@@ -66,12 +66,12 @@ public record WireGuard(Implementation implementation, String reason) {
             return new WireGuard(Implementation.NONE, NO_TUN_DEVICE);
         }
         return new WireGuard(
-                hasUserspaceProgram ? Implementation.PROGRAM : Implementation.NONE,
+                hasUserspaceProgram ? Implementation.USERSPACE : Implementation.NONE,
                 "the kernel does not support WireGuard (%s)".formatted(reason));
     }
 
     public boolean isAvailable() {
-        return implementation == Implementation.KERNEL || implementation == Implementation.PROGRAM;
+        return implementation == Implementation.KERNEL || implementation == Implementation.USERSPACE;
     }
 
     /** Returns advice on how to make WireGuard available, or empty if it already is. */

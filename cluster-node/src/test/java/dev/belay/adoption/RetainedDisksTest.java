@@ -71,7 +71,7 @@ class RetainedDisksTest {
     @Test
     void rejectsDefinitionThatOmitsRetainedDisk() {
         assertThatThrownBy(
-                        () -> retainedDisks.requireAllOriginalsIn(specWithFiles("/root", "/other")))
+                        () -> retainedDisks.requireMatchingDisksIn(specWithFiles("/root", "/other")))
                 .hasMessageContaining("removed.xml");
     }
 }

@@ -23,12 +23,12 @@ import org.junit.jupiter.api.io.TempDir;
 class BackupSeriesTest {
     private static final BackupContext CONTEXT = TestBackups.context("a", "web1", "daily");
 
-    @TempDir private Path target;
+    @TempDir private Path targetDirectory;
     private TestBackups backups;
 
     @BeforeEach
     void setUp() {
-        backups = new TestBackups(target);
+        backups = new TestBackups(targetDirectory);
     }
 
     @Test
@@ -62,7 +62,7 @@ class BackupSeriesTest {
     void truncatedBackupDoesNotCountTowardRetention() throws IOException {
         backups.saveAndPrune("good", CONTEXT, 0);
         backups.saveAndPrune("truncated", CONTEXT, 0);
-        Files.writeString(target.resolve("truncated/root.qcow2"), "");
+        Files.writeString(targetDirectory.resolve("truncated/root.qcow2"), "");
         var pruneResult = backups.saveAndPrune("new", CONTEXT, 2);
         assertThat(pruneResult.removed()).isEmpty();
         assertThat(pruneResult.warnings())
@@ -72,13 +72,13 @@ class BackupSeriesTest {
     }
 
     @Test
-    void keepsRenamedModifiedAndProtectedBackups(@TempDir Path otherDirectory) throws IOException {
+    void keepsBackupsThatAreRenamedOrModifiedOrProtected(@TempDir Path otherDirectory) throws IOException {
         for (var name : List.of("a", "b", "c")) {
             backups.saveAndPrune(name, CONTEXT, 0);
         }
-        Files.move(target.resolve("a"), target.resolve("before-upgrade"));
-        Files.writeString(target.resolve("b/notes.txt"), "mine");
-        var link = Files.createSymbolicLink(otherDirectory.resolve("link"), target);
+        Files.move(targetDirectory.resolve("a"), targetDirectory.resolve("before-upgrade"));
+        Files.writeString(targetDirectory.resolve("b/notes.txt"), "mine");
+        var link = Files.createSymbolicLink(otherDirectory.resolve("link"), targetDirectory);
         var pruneResult =
                 backups.saveAndPrune("new", CONTEXT, 1, link.resolve("c").toString(), "/not/here");
         assertThat(backups.backupNames()).containsExactly("b", "before-upgrade", "c", "new");
@@ -89,7 +89,7 @@ class BackupSeriesTest {
     void backupWithoutManifestIsPrunedOnlyIfJournalListsIt() throws IOException {
         for (var name : List.of("first", "a-second", "unknown")) {
             backups.saveAndPrune(name, CONTEXT, 0);
-            Files.delete(target.resolve(name).resolve(BackupDirectory.MANIFEST_FILE));
+            Files.delete(targetDirectory.resolve(name).resolve(BackupDirectory.MANIFEST_FILE));
         }
         var context =
                 new BackupContext(
@@ -113,7 +113,7 @@ class BackupSeriesTest {
                         "a",
                         "web2",
                         CONTEXT.options(),
-                        List.of(target + "/1/root.qcow2"),
+                        List.of(targetDirectory + "/1/root.qcow2"),
                         List.of(),
                         List.of());
         assertThat(backups.saveAndPrune("3", restoredContext, 2).removed()).containsExactly("1");
@@ -125,7 +125,7 @@ class BackupSeriesTest {
         backups.begin("ours", CONTEXT, 0);
         backups.begin("theirs", TestBackups.context("b", "web1", "daily"), 0);
         backups.begin("cancelled", CONTEXT, 0).discard();
-        var series = new BackupSeries(target, "web", CONTEXT);
+        var series = new BackupSeries(targetDirectory, "web", CONTEXT);
         assertThat(series.removeAbandoned(Instant.now())).isEmpty();
         assertThat(series.removeAbandoned(Instant.now().plus(Duration.ofDays(1))))
                 .containsExactly("ours.unfinished");
@@ -135,7 +135,7 @@ class BackupSeriesTest {
     @Test
     void verificationDetectsEveryBitFlipOutsideManifest() throws IOException {
         backups.saveAndPrune("b", CONTEXT, 0);
-        var backup = new BackupDirectory(target.resolve("b"));
+        var backup = new BackupDirectory(targetDirectory.resolve("b"));
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
             var file = backup.path().resolve(backup.fileNames().get(round % 3));

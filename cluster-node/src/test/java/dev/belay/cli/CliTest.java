@@ -116,7 +116,7 @@ class CliTest {
     }
 
     @Test
-    void ifMissingOptionMakesCreateIdempotent() throws IOException {
+    void createIsIdempotentWithIfMissingOption() throws IOException {
         assertThat(belay("vm create --if-missing -f " + specFile)).isZero();
         assertThat(belay("vm create --if-missing --wait -f " + specFile)).isZero();
         assertThat(out()).startsWith("web: Running");
@@ -159,7 +159,7 @@ class CliTest {
     }
 
     @Test
-    void whatIfPrintsForecast() {
+    void whatIfCommandPrintsForecast() {
         belay("vm create -f " + specFile);
 
         assertThat(belay("what-if alpha")).isZero();
@@ -252,7 +252,7 @@ class CliTest {
     }
 
     @Test
-    void replaceOptionRejectsBackupFromOtherClusterAndSpecWithoutImage() throws IOException {
+    void refusesToReplaceVmFromForeignBackupOrSpecWithoutImage() throws IOException {
         var backups = new TestBackups(directory);
         backups.saveAndPrune("ours", TestBackups.context("a", "1", "daily"), 0);
         backups.saveAndPrune("foreign", TestBackups.context("b", "2", "daily"), 0);
@@ -404,7 +404,7 @@ class CliTest {
 
     @Test
     void vmListShowsStartQueuePosition() {
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
         belay("vm create -f " + specFile);
         var web = new VmName("web");
         node.cluster.progressEstimates = new ProgressEstimates(Map.of(web, 3), Map.of());
@@ -471,7 +471,7 @@ class CliTest {
     @Test
     void timeoutErrorIncludesExpectedState() {
         belay("vm create -f " + specFile);
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
 
         assertThat(belay("vm protect web --level system --wait --timeout 1")).isEqualTo(1);
         assertThat(err()).contains("'web'", "Lockstep within 1 s", "is Running");
@@ -488,7 +488,7 @@ class CliTest {
 
     @Test
     void waitOptionPrintsProgressAndTimesOut() {
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
 
         assertThat(belay("vm create --wait --timeout 1 -f " + specFile)).isEqualTo(1);
         assertThat(out()).isEmpty();
@@ -926,20 +926,20 @@ class CliTest {
                 CliCommands.all(_ -> Optional.empty()).stream()
                         .filter(command -> !(command instanceof LoginCommand))
                         .toList();
-        assertThat(commands.stream().flatMap(command -> usageMessages(command).stream()).toList())
+        assertThat(commands.stream().flatMap(command -> leafUsageMessages(command).stream()).toList())
                 .hasSizeGreaterThan(20)
                 .allSatisfy(help ->
                         assertThat(help).contains("--api", "--token-file", "--ca-file", "--json"));
     }
 
     /** Returns the usage messages of all leaf commands. */
-    private static List<String> usageMessages(Object command) {
+    private static List<String> leafUsageMessages(Object command) {
         var commandLine =
                 command instanceof CommandLine existing ? existing : new CommandLine(command);
         return commandLine.getSubcommands().isEmpty()
                 ? List.of(commandLine.getUsageMessage())
                 : commandLine.getSubcommands().values().stream()
-                        .flatMap(subcommand -> usageMessages(subcommand).stream())
+                        .flatMap(subcommand -> leafUsageMessages(subcommand).stream())
                         .toList();
     }
 

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class ConfigFileTest {
     /** The setting under test is inserted on line 3. */
-    private static final String THREE_NODE_CONFIG =
+    private static final String CONFIG_TEMPLATE =
             """
             belay {
               node.name = alpha
@@ -92,7 +92,7 @@ class ConfigFileTest {
                 "fencing.agents.bravo { program = /bin/true, timeout = 60 } | use 60s"
             })
     void rejectsInvalidValueAndSuggestsCorrection(String setting, String suggestion) {
-        assertThat(errorsIn(THREE_NODE_CONFIG.formatted(setting)))
+        assertThat(errorsIn(CONFIG_TEMPLATE.formatted(setting)))
                 .singleElement()
                 .asString()
                 .startsWith("line 3: ")
@@ -110,7 +110,7 @@ class ConfigFileTest {
     void durationUnitDefaultsToMilliseconds(String setting, String key, long millis)
             throws IOException {
         assertThat(
-                        read(THREE_NODE_CONFIG.formatted(setting))
+                        read(CONFIG_TEMPLATE.formatted(setting))
                                 .config()
                                 .getDuration("belay." + key)
                                 .toMillis())
@@ -121,7 +121,7 @@ class ConfigFileTest {
     @ValueSource(strings = {"off", "Off", "no", "false"})
     void acceptsSynonymsForOff(String value) throws IOException {
         assertThat(
-                        read(THREE_NODE_CONFIG.formatted("fencing.after-silence = " + value))
+                        read(CONFIG_TEMPLATE.formatted("fencing.after-silence = " + value))
                                 .optionalDuration("belay.fencing.after-silence"))
                 .isEmpty();
     }
@@ -143,14 +143,14 @@ class ConfigFileTest {
         var agentTemplate =
                 "fencing.agents.bravo { program = /bin/true, options {\n password = %s\n } }";
 
-        assertThat(errorsIn(THREE_NODE_CONFIG.formatted(agentTemplate.formatted(password))))
+        assertThat(errorsIn(CONFIG_TEMPLATE.formatted(agentTemplate.formatted(password))))
                 .singleElement()
                 .asString()
                 .startsWith("line 4: put the value of 'password' in double quotes")
                 .doesNotContain(password);
 
         var quotedConfig =
-                read(THREE_NODE_CONFIG.formatted(agentTemplate.formatted("\"" + password + "\"")));
+                read(CONFIG_TEMPLATE.formatted(agentTemplate.formatted("\"" + password + "\"")));
         assertThat(quotedConfig.fenceAgents().agents().values())
                 .singleElement()
                 .satisfies(settings ->
@@ -161,7 +161,7 @@ class ConfigFileTest {
     void acceptsCommentsAndEmbeddedQuotes() throws IOException {
         var configFile =
                 read(
-                        THREE_NODE_CONFIG.formatted(
+                        CONFIG_TEMPLATE.formatted(
                                 """
                                 http.port = 7350#the usual
                                   # uplinks { br0 = 'eth0' }
@@ -214,7 +214,7 @@ class ConfigFileTest {
 
     @Test
     void rejectsUnusedSettingsOutsideBelayBlock() throws IOException {
-        var validConfig = THREE_NODE_CONFIG.formatted("");
+        var validConfig = CONFIG_TEMPLATE.formatted("");
 
         assertThat(errorsIn("http.address = 0.0.0.0\n" + validConfig))
                 .singleElement()
@@ -232,7 +232,7 @@ class ConfigFileTest {
         assertThat(
                         read(
                                 "net = \"10.0.9\"\n"
-                                        + THREE_NODE_CONFIG.formatted("gateways.br0 = ${net}.1")))
+                                        + CONFIG_TEMPLATE.formatted("gateways.br0 = ${net}.1")))
                 .isNotNull();
         assertThat(read(validConfig + "pekko.loglevel = DEBUG\n")).isNotNull();
     }
@@ -259,7 +259,7 @@ class ConfigFileTest {
     void rejectsInvalidNodeEntry(String node, String expectedText) {
         assertThat(
                         errorsIn(
-                                THREE_NODE_CONFIG
+                                CONFIG_TEMPLATE
                                         .formatted("")
                                         .replace(
                                                 "name = witness, address = 10.0.0.13, role = witness",
@@ -272,7 +272,7 @@ class ConfigFileTest {
 
     @Test
     void acceptsIpv6AddressesWithOrWithoutBrackets() throws IOException {
-        var text = THREE_NODE_CONFIG.formatted("").replaceAll("10\\.0\\.0\\.(..)", "\"fd00::$1\"");
+        var text = CONFIG_TEMPLATE.formatted("").replaceAll("10\\.0\\.0\\.(..)", "\"fd00::$1\"");
 
         for (var variant : List.of(text, text.replaceAll("fd00::..", "[$0]"))) {
             assertThat(read(variant).nodeDirectory().nodes())
@@ -285,7 +285,7 @@ class ConfigFileTest {
     void listsValidNamesWhenNodeNameIsUnknown() {
         assertThat(
                         errorsIn(
-                                THREE_NODE_CONFIG
+                                CONFIG_TEMPLATE
                                         .formatted("")
                                         .replace("node.name = alpha", "node.name = alhpa")))
                 .singleElement()
@@ -297,7 +297,7 @@ class ConfigFileTest {
     @Test
     void acceptsFenceAgentOfRemovedServer() throws IOException {
         var configFile =
-                read(THREE_NODE_CONFIG.formatted("fencing.agents.old-one { program = /bin/true }"));
+                read(CONFIG_TEMPLATE.formatted("fencing.agents.old-one { program = /bin/true }"));
 
         assertThat(configFile.fenceAgents().unknownServers()).containsExactly("old-one");
         assertThat(configFile.fenceAgents().agents()).containsKey(new ServerName("old-one"));
@@ -305,7 +305,7 @@ class ConfigFileTest {
 
     @Test
     void acceptsCommonEncodingsAndLineEndings() throws IOException {
-        var text = THREE_NODE_CONFIG.formatted("http.port = 7351");
+        var text = CONFIG_TEMPLATE.formatted("http.port = 7351");
 
         for (var variant : List.of(text, text.replace("\n", "\r\n"), text.replace("\n", "\r"))) {
             assertThat(read(variant).config().getInt("belay.http.port")).isEqualTo(7351);
@@ -335,7 +335,7 @@ class ConfigFileTest {
     void reportsErrorsInIncludedFiles() throws IOException {
         Files.writeString(directory.resolve("port.conf"), "http.port = 7352\nhttp.prot = 1\n");
 
-        assertThat(errorsIn(THREE_NODE_CONFIG.formatted("include \"port.conf\"")))
+        assertThat(errorsIn(CONFIG_TEMPLATE.formatted("include \"port.conf\"")))
                 .singleElement()
                 .asString()
                 .contains("port.conf, line 2", "belay.http.prot");

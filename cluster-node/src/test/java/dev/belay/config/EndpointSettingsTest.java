@@ -78,20 +78,20 @@ class EndpointSettingsTest {
 
     @Test
     void requiresMatchingCertificateAndKey() throws IOException {
-        var identity = TestCertificate.generate(Files.createDirectory(directory.resolve("own")));
-        var otherIdentity =
+        var ownFiles = TestCertificate.generate(Files.createDirectory(directory.resolve("own")));
+        var otherFiles =
                 TestCertificate.generate(Files.createDirectory(directory.resolve("other")));
         var template = "certificate = %s, certificate-key = %s";
 
-        assertThat(load(template.formatted(identity.certificate(), identity.key())).scheme())
+        assertThat(load(template.formatted(ownFiles.certificate(), ownFiles.key())).scheme())
                 .isEqualTo("https");
         assertRejected(
-                "certificate = " + identity.certificate(), "belay.http.certificate-key must");
-        assertRejected("certificate-key = " + identity.key(), "belay.http.certificate must");
+                "certificate = " + ownFiles.certificate(), "belay.http.certificate-key must");
+        assertRejected("certificate-key = " + ownFiles.key(), "belay.http.certificate must");
         assertRejected(
-                template.formatted(identity.certificate(), otherIdentity.key()), "does not match");
-        assertRejected(template.formatted(identity.key(), identity.key()), "no PEM certificate");
+                template.formatted(ownFiles.certificate(), otherFiles.key()), "does not match");
+        assertRejected(template.formatted(ownFiles.key(), ownFiles.key()), "no PEM certificate");
         assertRejected(
-                template.formatted(identity.certificate(), identity.certificate()), "private key");
+                template.formatted(ownFiles.certificate(), ownFiles.certificate()), "private key");
     }
 }

@@ -24,7 +24,7 @@ class FenceAgentSettingsTest {
     @Test
     void preservesOptionValuesVerbatim() throws IOException {
         var agent =
-                load(
+                loadAgent(
                         """
                         program = /usr/sbin/fence_ipmilan
                         options {
@@ -52,8 +52,8 @@ class FenceAgentSettingsTest {
 
     @Test
     void timeoutDefaultsTo60SecondsAndIsConfigurable() throws IOException {
-        assertThat(load("program = /bin/true").timeout()).isEqualTo(Duration.ofSeconds(60));
-        assertThat(load("program = /bin/true, timeout = 3m").timeout())
+        assertThat(loadAgent("program = /bin/true").timeout()).isEqualTo(Duration.ofSeconds(60));
+        assertThat(loadAgent("program = /bin/true, timeout = 3m").timeout())
                 .isEqualTo(Duration.ofMinutes(3));
     }
 
@@ -68,12 +68,12 @@ class FenceAgentSettingsTest {
                 "program = /bin/true, options { plug = [1, 2] } | belay.fencing.agents.alpha.options.plug"
             })
     void rejectsInvalidSettingAndReportsItsPath(String agentConfig, String settingPath) {
-        assertThatThrownBy(() -> load(agentConfig))
+        assertThatThrownBy(() -> loadAgent(agentConfig))
                 .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContainingAll("node.conf", settingPath);
     }
 
-    private FenceAgentSettings load(String agentConfig) throws IOException {
+    private FenceAgentSettings loadAgent(String agentConfig) throws IOException {
         var file = directory.resolve("node.conf");
         Files.writeString(
                 file,

@@ -49,7 +49,7 @@ class NodeSettingsTest {
     }
 
     @Test
-    void maxConcurrentStartsHasPositiveDefaultAndIsConfigurable() throws IOException {
+    void maxConcurrentStartsIsConfigurableAndPositiveByDefault() throws IOException {
         assertThat(load("").maxConcurrentStarts()).isPositive();
         assertThat(load("belay.server.starts-at-once = 7").maxConcurrentStarts()).isEqualTo(7);
     }

@@ -39,7 +39,7 @@ class BridgeCheckTest {
     }
 
     @Test
-    void acceptsBridgeWithNicAlongsideContainerBridge() {
+    void acceptsContainerBridgeIfAnotherBridgeHasNic() {
         assertThat(evaluate(DOCKER_BRIDGE, BR0, NIC))
                 .extracting(Finding::subject, Finding::verdict)
                 .containsExactly(

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(300)
 class CheckRunnerTest {
     private static final Finding GOOD = Finding.good("a", "Passed.");
-    private static final Finding BROKEN = Finding.broken("b", "Failed.", "Fix the cause.");
+    private static final Finding BROKEN = Finding.bad("b", "Failed.", "Fix the cause.");
 
     private final List<String> reportedSlowChecks = new ArrayList<>();
 

@@ -55,12 +55,12 @@ class DoctorCommandTest {
     /** The test occupies the HTTP port, so the port check must fail. */
     @Test
     void reportsFindingsAsJsonAndLeavesNoFiles() throws IOException {
-        try (var occupiedSocket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            var file = writeConfig("belay.http.port = " + occupiedSocket.getLocalPort());
+        try (var portBlocker = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            var configFile = writeConfig("belay.http.port = " + portBlocker.getLocalPort());
 
-            assertThat(runDoctor("--json", "--config", file)).isEqualTo(1);
+            assertThat(runDoctor("--json", "--config", configFile)).isEqualTo(1);
             assertThat(findingFor("configuration").path("verdict").asText()).isEqualTo("good");
-            assertThat(findingFor("port " + occupiedSocket.getLocalPort()).path("verdict").asText())
+            assertThat(findingFor("port " + portBlocker.getLocalPort()).path("verdict").asText())
                     .isEqualTo("bad");
             assertThat(findingFor("disk " + directory + "/data/of/alpha").path("fact").asText())
                     .contains("synchronous write");
@@ -91,11 +91,11 @@ class DoctorCommandTest {
 
     @Test
     void missingConfigFileIsErrorOnlyIfUserSpecifiedIt() {
-        var file = directory.resolve("none.conf");
-        assertThat(DoctorContext.read(file, false).configFindings())
+        var configFile = directory.resolve("none.conf");
+        assertThat(DoctorContext.read(configFile, false).configFindings())
                 .extracting(Finding::verdict)
                 .containsExactly(Finding.Verdict.UNKNOWN);
-        assertThat(DoctorContext.read(file, true).configFindings())
+        assertThat(DoctorContext.read(configFile, true).configFindings())
                 .extracting(Finding::verdict)
                 .containsExactly(Finding.Verdict.BAD);
     }
@@ -106,7 +106,7 @@ class DoctorCommandTest {
         DoctorCommand.print(
                 printer,
                 List.of(
-                        Finding.broken("port 1", "Port is in use.", "Stop the process."),
+                        Finding.bad("port 1", "Port is in use.", "Stop the process."),
                         Finding.good("clock", "Synchronized.")));
         printer.flush();
         assertThat(out.toString().lines())

@@ -25,25 +25,25 @@ import org.junit.jupiter.params.provider.CsvSource;
  * is a warning, and BAD is a failure.
  */
 class HostChecksTest {
-    private static final String ROOT_PROC_STATUS =
+    private static final String PROC_STATUS_TEMPLATE =
             "Name:\tjava\nUid:\t0\t0\t0\t0\nCapPrm:\t0\nCapEff:\t%s\nCapBnd:\t0\n";
 
     private static ProcessPrivileges rootPrivileges(String capabilityMask) {
-        return ProcessPrivileges.parse(ROOT_PROC_STATUS.formatted(capabilityMask));
+        return ProcessPrivileges.parse(PROC_STATUS_TEMPLATE.formatted(capabilityMask));
     }
 
     @Test
     void reportsMissingCapabilitiesWhenRunAsRoot() {
-        assertThat(rootPrivileges("000001ffffffffff").evaluate().verdict()).isEqualTo(Verdict.GOOD);
-        assertThat(rootPrivileges("000001ffffffefff").evaluate().description())
+        assertThat(rootPrivileges("000001ffffffffff").toFinding().verdict()).isEqualTo(Verdict.GOOD);
+        assertThat(rootPrivileges("000001ffffffefff").toFinding().description())
                 .contains("missing: CAP_NET_ADMIN.");
-        assertThat(rootPrivileges("00000000a80425fb").evaluate().description())
+        assertThat(rootPrivileges("00000000a80425fb").toFinding().description())
                 .contains("missing", "CAP_NET_ADMIN, CAP_SYS_NICE");
     }
 
     @Test
     void suggestsSudoForNonRootUser() {
-        var finding = new ProcessPrivileges(1000, 0).evaluate();
+        var finding = new ProcessPrivileges(1000, 0).toFinding();
         assertThat(finding.verdict()).isEqualTo(Verdict.BAD);
         assertThat(finding.remedy()).contains("sudo belay doctor");
     }
@@ -78,7 +78,7 @@ class HostChecksTest {
     }
 
     @Test
-    void missingKvmFailsCheckOnlyIfSettingRequiresKvm() {
+    void missingKvmIsFailureOnlyIfConfigurationRequiresIt() {
         var kvmState = new KvmState(false, true, true, Set.of());
         var hostCpuSetting = Optional.of("belay.qemu.cpu = host");
         assertThat(VirtualizationCheck.evaluateDeviceAccess(kvmState, hostCpuSetting).verdict())
@@ -149,7 +149,7 @@ class HostChecksTest {
     }
 
     @Test
-    void unwritableDiskFailsCheckOnlyWhenRunAsRoot() {
+    void unwritableDiskIsFailureOnlyWhenRunAsRoot() {
         assertThat(evaluateDisk(5000, Optional.empty(), true).verdict()).isEqualTo(Verdict.BAD);
         assertThat(evaluateDisk(5000, Optional.empty(), false).verdict())
                 .isEqualTo(Verdict.UNKNOWN);
@@ -199,8 +199,8 @@ class HostChecksTest {
 
         assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, true, Optional.empty()))
                 .containsExactly(
-                        Finding.broken("QEMU", "qemu-system is missing.", "Install it."),
-                        Finding.broken("ip", "ip is missing.", "Install iproute2."));
+                        Finding.bad("QEMU", "qemu-system is missing.", "Install it."),
+                        Finding.bad("ip", "ip is missing.", "Install iproute2."));
         assertThat(
                         RequiredProgramsCheck.evaluate(
                                         missingPrerequisites, false, Optional.empty())
@@ -244,7 +244,7 @@ class HostChecksTest {
 
     @Test
     void sanitizesDescriptionToOneLine() {
-        var finding = Finding.broken("x", "a\n\tb \u001b[31m\u009b1m\u202e", "");
+        var finding = Finding.bad("x", "a\n\tb \u001b[31m\u009b1m\u202e", "");
         assertThat(finding.description()).isEqualTo("a b ?[31m?1m?");
     }
 }

@@ -77,7 +77,7 @@ class PortChecksTest {
                 "udp UNCONN 0 0 0.0.0.0:7359 0.0.0.0:*",
                 "malformed line"
             })
-    void ignoresUnrelatedAndKernelSockets(String line) {
+    void ignoresKernelSocketsAndUnrelatedSockets(String line) {
         assertThat(evaluateLocalPorts(true, line))
                 .extracting(Finding::verdict)
                 .containsExactly(Verdict.GOOD);

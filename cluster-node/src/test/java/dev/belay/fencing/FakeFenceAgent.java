@@ -16,7 +16,7 @@ final class FakeFenceAgent {
      * Returns a script body that advertises the given actions in its metadata, and reports the
      * power status as off.
      */
-    static String bodyWithActions(String... actions) {
+    static String scriptWithActions(String... actions) {
         return """
         case $action in
           metadata)

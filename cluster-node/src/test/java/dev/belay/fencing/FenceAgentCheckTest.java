@@ -39,14 +39,14 @@ class FenceAgentCheckTest {
     }
 
     /** Returns the actions with which the fake agent was invoked. */
-    private List<String> recordedActions() throws IOException {
+    private List<String> invokedActions() throws IOException {
         return Files.readAllLines(directory.resolve("input.log")).stream()
                 .filter(line -> line.startsWith("action="))
                 .toList();
     }
 
     private static String standardAgentScript(String statusCommand) {
-        return FakeFenceAgent.bodyWithActions("on", "off", "reboot", "status")
+        return FakeFenceAgent.scriptWithActions("on", "off", "reboot", "status")
                 .replace("exit 2", statusCommand);
     }
 
@@ -55,7 +55,7 @@ class FenceAgentCheckTest {
         var agent = fakeAgent("fence_test", standardAgentScript("exit 0"));
 
         assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error()).isEmpty();
-        assertThat(recordedActions()).containsExactly("action=metadata", "action=status");
+        assertThat(invokedActions()).containsExactly("action=metadata", "action=status");
     }
 
     @Test
@@ -71,13 +71,13 @@ class FenceAgentCheckTest {
     void reportsMissingAndStorageOnlyAgents() throws Exception {
         var missingAgent = new FenceAgentSettings("/no/such/fence_agent", TIMEOUT, Map.of());
         var storageAgent =
-                fakeAgent("fence_san", FakeFenceAgent.bodyWithActions("on", "off", "status"));
+                fakeAgent("fence_san", FakeFenceAgent.scriptWithActions("on", "off", "status"));
 
         assertThat(new FenceAgentCheck().test(missingAgent, TIMEOUT).error())
                 .hasValueSatisfying(error -> assertThat(error).contains("could not be run"));
         assertThat(new FenceAgentCheck().test(storageAgent, TIMEOUT).error())
                 .hasValueSatisfying(error -> assertThat(error).contains("no 'reboot'"));
-        assertThat(recordedActions()).containsOnly("action=metadata");
+        assertThat(invokedActions()).containsOnly("action=metadata");
     }
 
     /** A custom program might treat any unknown action as "off". */
@@ -94,20 +94,20 @@ class FenceAgentCheckTest {
                                 .test(fakeAgent("fence_custom", "exit 0"), TIMEOUT)
                                 .wasTested())
                 .isFalse();
-        assertThat(recordedActions()).containsExactly("action=metadata");
+        assertThat(invokedActions()).containsExactly("action=metadata");
     }
 
     private FenceAgentMonitor newMonitor(FenceAgentSettings agent, FenceAgentLock lock) {
-        return newMonitor(agent, lock, newAgentRunner(agent, lock));
+        return newMonitor(agent, lock, newAgentProgram(agent, lock));
     }
 
-    private static FenceAgentProgram newAgentRunner(FenceAgentSettings agent, FenceAgentLock lock) {
+    private static FenceAgentProgram newAgentProgram(FenceAgentSettings agent, FenceAgentLock lock) {
         return new FenceAgentProgram(
                 Map.of(ALPHA, agent, BRAVO, agent), new FenceAgentMetadata(), lock);
     }
 
     private FenceAgentMonitor newMonitor(
-            FenceAgentSettings agent, FenceAgentLock lock, FenceAgentProgram agentRunner) {
+            FenceAgentSettings agent, FenceAgentLock lock, FenceAgentProgram agentProgram) {
         return new FenceAgentMonitor(
                 new NodeDirectory(
                         ALPHA,
@@ -117,7 +117,7 @@ class FenceAgentCheckTest {
                 Map.of(ALPHA, agent, BRAVO, agent),
                 new FenceAgentCheck(),
                 lock,
-                agentRunner,
+                agentProgram,
                 _ -> true,
                 new FenceAgentReport(directory));
     }
@@ -127,13 +127,13 @@ class FenceAgentCheckTest {
         var agent = fakeAgent("fence_test", standardAgentScript("exit 2"));
 
         var lock = new FenceAgentLock();
-        var agentRunner = newAgentRunner(agent, lock);
-        newMonitor(agent, lock, agentRunner).checkAll();
+        var agentProgram = newAgentProgram(agent, lock);
+        newMonitor(agent, lock, agentProgram).checkAll();
 
         // The server is known to be running. If the agent reports it as off, the agent is querying
         // the wrong machine.
-        assertThat(agentRunner.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
-        assertThat(recordedActions()).doesNotContain("action=off");
+        assertThat(agentProgram.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
+        assertThat(invokedActions()).doesNotContain("action=off");
         assertThat(new FenceAgentReport(directory).read().orElseThrow())
                 .hasEntrySatisfying("bravo", error -> assertThat(error).contains("wrong machine"))
                 // A node never powers off its own server, so it does not check that server's agent.
@@ -159,7 +159,7 @@ class FenceAgentCheckTest {
                 .atMost(Duration.ofSeconds(60))
                 .until(() ->
                         Files.exists(directory.resolve("input.log"))
-                                && recordedActions().contains("action=status"));
+                                && invokedActions().contains("action=status"));
 
         lock.beginPowerOff();
 

@@ -79,12 +79,12 @@ class FenceAgentProgramTest {
 
     /** An agent without a "reboot" action is assumed to cut off only storage, not power. */
     @Test
-    void rejectsStorageOnlyAgent() throws Exception {
+    void rejectsAgentWithoutRebootAction() throws Exception {
         var agent =
                 agent(
                         writeScript(
                                         "fence_san",
-                                        FakeFenceAgent.bodyWithActions("on", "off", "status"))
+                                        FakeFenceAgent.scriptWithActions("on", "off", "status"))
                                 .toString(),
                         Duration.ofSeconds(60));
 
@@ -116,7 +116,7 @@ class FenceAgentProgramTest {
                 agent(
                         writeScript(
                                         "fence_pdu",
-                                        FakeFenceAgent.bodyWithActions("on", "off", "reboot"))
+                                        FakeFenceAgent.scriptWithActions("on", "off", "reboot"))
                                 .toString(),
                         Duration.ofSeconds(60));
 
@@ -133,7 +133,7 @@ class FenceAgentProgramTest {
                 agent(
                         writeScript(
                                         "fence_sbd",
-                                        FakeFenceAgent.bodyWithActions(
+                                        FakeFenceAgent.scriptWithActions(
                                                 "on", "off", "status", "reboot"))
                                 .toString(),
                         Duration.ofSeconds(60));

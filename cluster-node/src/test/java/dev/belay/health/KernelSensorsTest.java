@@ -117,12 +117,12 @@ class KernelSensorsTest {
             "coretemp, 100000, FAILED",
             "spd5118, 84001, HEALTHY"
         })
-        void comparesTemperatureWithChipLimits(String chip, String temperature, Health health) {
+        void comparesTemperatureWithChipLimits(String chip, String temperature, Health expectedHealth) {
             files.write(CHIP_DIR + "name", chip)
                     .write(CHIP_DIR + "temp1_max", "84000")
                     .write(CHIP_DIR + "temp1_crit", "100000")
                     .write(CHIP_DIR + "temp1_input", temperature);
-            assertThat(poll().health()).isEqualTo(health);
+            assertThat(poll().health()).isEqualTo(expectedHealth);
         }
 
         @Test

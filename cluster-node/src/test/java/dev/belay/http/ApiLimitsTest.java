@@ -69,19 +69,19 @@ class ApiLimitsTest {
     }
 
     @Test
-    void confirmsPowerOffAndCancelsTasksWhileOtherChangesAreAtLimit() {
+    void concurrencyLimitExemptsPowerOffConfirmationAndTaskCancellation() {
         var timeout = Duration.ofMinutes(1);
         try (var node = new TestNode(new ApiLimits(timeout, timeout, 10, DEFAULT_RATE))) {
             node.createVm("web");
             node.cluster.vmRequests.clear();
             node.cluster.isUnresponsive = true;
-            var start =
+            var startRequest =
                     HttpRequest.newBuilder(node.uri().resolve("/api/v1/vms/web/start"))
                             .POST(HttpRequest.BodyPublishers.noBody())
                             .build();
             try {
                 for (int i = 0; i < HandlerGroup.MAX_CONCURRENT; i++) {
-                    var _ = node.client.sendAsync(start, HttpResponse.BodyHandlers.discarding());
+                    var _ = node.client.sendAsync(startRequest, HttpResponse.BodyHandlers.discarding());
                     int sent = i + 1;
                     assertThat(Await.until(timeout, 1, () -> node.cluster.vmRequests.size() == sent)).isTrue();
                 }

@@ -191,7 +191,7 @@ public final class FakeCluster
     volatile boolean shouldFailLookups;
     public volatile boolean isPartitioned;
     public volatile Readiness readiness = new Readiness(true, "", ALPHA, Optional.of("alpha"));
-    public volatile boolean executesActions = true;
+    public volatile boolean shouldExecuteActions = true;
     public volatile List<ServerName> alphaUnreachablePeers = List.of();
     public volatile boolean isAlphaReachable = true;
     public volatile boolean isBetaReachable;
@@ -241,7 +241,7 @@ public final class FakeCluster
                             Reason.UNSUPPORTED, MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE));
         }
         if (input instanceof ImageInput) {
-            audit.ifPresent(auditEntries::add);
+            audit.ifPresent(auditRecords::add);
         }
         if (input instanceof ImageInput.RemoveImage) {
             beforeImageRemoval.run();
@@ -276,7 +276,7 @@ public final class FakeCluster
     }
 
     /** The audit entries of VM and image requests. */
-    public final List<AuditRecord> auditEntries = new CopyOnWriteArrayList<>();
+    public final List<AuditRecord> auditRecords = new CopyOnWriteArrayList<>();
 
     @Override
     public CompletionStage<Reply<Accounts>> request(AccessInput request, AuditRecord audit) {
@@ -316,7 +316,7 @@ public final class FakeCluster
      * For each responding server, maps each image reference to a problem description, or to "" if
      * the image is complete.
      */
-    public volatile Map<ServerName, Map<String, String>> imageStatusByServer =
+    public volatile Map<ServerName, Map<String, String>> imageProblemsByServer =
             Map.of(ALPHA, Map.of(), BETA, Map.of());
 
     /**
@@ -332,7 +332,7 @@ public final class FakeCluster
         }
         var image = new ClusterImage(name, "5".repeat(64), name.contains("iso"), 1000, 64);
         request(Singletons.IMAGES, new ImageInput.AddImage(image), Optional.of(audit));
-        imageStatusByServer = Map.of(ALPHA, Map.of(image.reference(), ""), BETA, Map.of());
+        imageProblemsByServer = Map.of(ALPHA, Map.of(image.reference(), ""), BETA, Map.of());
         var done = ProgressLine.succeeded(Map.of("server", "alpha", "name", name));
         return CompletableFuture.completedFuture(new Reply.Done<>(Source.single(done)));
     }
@@ -341,7 +341,7 @@ public final class FakeCluster
     public synchronized CompletionStage<Reply<VmState>> request(
             VmName vm, VmInput.Request request, AuditRecord audit) {
         vmRequests.add(request);
-        auditEntries.add(audit);
+        auditRecords.add(audit);
         if (isUnresponsive) {
             return new CompletableFuture<>();
         }
@@ -351,10 +351,10 @@ public final class FakeCluster
         if (vm.value().equals(rejectedVm)) {
             return CompletableFuture.completedFuture(Reply.conflict("The request was rejected"));
         }
-        var outcome = deliver(vm, request);
+        var reply = deliver(vm, request);
         return repliesToDrop.getAndUpdate(remaining -> Math.max(0, remaining - 1)) > 0
                 ? new CompletableFuture<>()
-                : CompletableFuture.completedFuture(outcome);
+                : CompletableFuture.completedFuture(reply);
     }
 
     public void quarantineAlpha() {
@@ -407,7 +407,7 @@ public final class FakeCluster
 
     /**
      * Advances the clock, passes the input to the VM's state machine, and applies the events.
-     * Actions run if {@link #executesActions} is set.
+     * Actions run if {@link #shouldExecuteActions} is set.
      */
     public synchronized Reply<VmState> deliver(VmName vm, VmInput input) {
         now = now.plusMillis(100);
@@ -425,7 +425,7 @@ public final class FakeCluster
                     backupHistory.applyVmTransition(previousState, event, state(vm));
                     feed.append("vm|" + vm, event);
                 }
-                if (executesActions) {
+                if (shouldExecuteActions) {
                     actions.forEach(action -> execute(vm, action));
                 }
                 yield new Reply.Done<>(state(vm));
@@ -459,9 +459,9 @@ public final class FakeCluster
             case VmAction.AwaitSync(var secondary, var primary) ->
                     deliver(vm, new VmInput.SyncConfirmed(primary, secondary));
             case VmAction.ForceCheckpoint(var primary, var secondary, var userRequested) ->
-                    deliver(vm, new VmInput.HandOver(primary, secondary, userRequested));
+                    deliver(vm, new VmInput.SwitchoverReady(primary, secondary, userRequested));
             case VmAction.GoSolo(var winner, var loser) ->
-                    deliver(vm, new VmInput.SoloDone(winner, loser, List.of()));
+                    deliver(vm, new VmInput.SoloStarted(winner, loser, List.of()));
             case VmAction.BorrowDisks _,
                     VmAction.SetIsos _,
                     VmAction.GrowDisks _,
@@ -998,8 +998,8 @@ public final class FakeCluster
                             new ServerQueryHandler.ConsoleRead(
                                     consoleOutput.map(text -> new ConsoleLog(new Epoch(1), text)));
                     case ServerQueryHandler.ListImages _
-                            when imageStatusByServer.containsKey(server) ->
-                            new ServerQueryHandler.ImagesListed(imageStatusByServer.get(server));
+                            when imageProblemsByServer.containsKey(server) ->
+                            new ServerQueryHandler.ImagesListed(imageProblemsByServer.get(server));
                     default -> null;
                 };
         return reply == null

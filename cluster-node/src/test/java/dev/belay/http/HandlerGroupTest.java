@@ -16,17 +16,17 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class HandlerGroupTest {
-    private final HandlerGroup handlers = new HandlerGroup();
+    private final HandlerGroup group = new HandlerGroup();
     private final CompletableFuture<Boolean> signal = new CompletableFuture<>();
 
     @Test
     void rejectsRequestsAtLimitAndFreesSlotsOfFailedHandlers() {
         var waitingHandlers =
-                Stream.generate(() -> handlers.submit(() -> HandlerGroup.await(signal)))
+                Stream.generate(() -> group.submit(() -> HandlerGroup.await(signal)))
                         .limit(HandlerGroup.MAX_CONCURRENT)
                         .toList();
 
-        var rejection = catchThrowable(handlers.submit(() -> true)::join);
+        var rejection = catchThrowable(group.submit(() -> true)::join);
         assertThat(ExceptionMapper.toProblem(rejection, "test").code())
                 .isEqualTo(Problem.Code.TOO_MANY_REQUESTS);
         assertThat(new HandlerGroup().submit(() -> true).join()).isTrue();
@@ -34,7 +34,7 @@ class HandlerGroupTest {
         signal.completeExceptionally(new IllegalStateException("failed"));
         waitingHandlers.forEach(
                 handler -> assertThatThrownBy(handler::join).hasRootCauseMessage("failed"));
-        assertThat(handlers.submit(() -> Thread.currentThread().isVirtual()).join()).isTrue();
+        assertThat(group.submit(() -> Thread.currentThread().isVirtual()).join()).isTrue();
     }
 
     @Test

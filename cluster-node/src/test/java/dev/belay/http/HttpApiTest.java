@@ -78,7 +78,7 @@ class HttpApiTest {
 
     @Test
     void vmResponseAlwaysContainsAllFields() {
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
         var body = node.createVm("web").body();
 
         var expectedFields = new HashSet<>(SpecFields.fieldNames());
@@ -140,7 +140,7 @@ class HttpApiTest {
 
     @Test
     void queuedVmReportsQueuePosition() {
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
         node.createVm("web");
         node.cluster.deliver(
                 WEB, new VmInput.Reserved(FakeCluster.ALPHA, new Incarnation(1), new Epoch(1)));
@@ -178,7 +178,7 @@ class HttpApiTest {
     }
 
     @Test
-    void switchoverSwapsRolesAndIsRejectedWithoutLockstep() {
+    void switchoverSwapsRolesOnlyInLockstep() {
         node.createVm("web");
 
         var response = node.post("/api/v1/vms/web/protect?level=system");
@@ -214,7 +214,7 @@ class HttpApiTest {
     @Test
     void syncingVmReportsProgress() {
         node.createVm("web");
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
         node.post("/api/v1/vms/web/protect?level=system");
         node.cluster.deliver(
                 WEB, new VmInput.Reserved(FakeCluster.BETA, new Incarnation(1), new Epoch(2)));
@@ -547,7 +547,7 @@ class HttpApiTest {
     /** Gamma is a witness, so it cannot run VMs. */
     @ParameterizedTest
     @CsvSource({"only, delta", "prefer, delta", "avoid, delta", "only, gamma"})
-    void rejectsUnknownServerInPlacement(String field, String serverName) {
+    void rejectsUnknownServerOrWitnessInPlacement(String field, String serverName) {
         var placement =
                 "{\"placement\": {\"%s\": [\"alpha\", \"%s\"]}, ".formatted(field, serverName);
         var response = postVmSpec(TestNode.validVmSpec("web").replaceFirst("\\{", placement));
@@ -570,7 +570,7 @@ class HttpApiTest {
     }
 
     @Test
-    void mapsEntityRejectionsToHttpErrors() {
+    void mapsRejectedVmRequestsToHttpErrors() {
         assertProblem(node.post("/api/v1/vms/none/start"), 404, "vm-not-found");
         node.createVm("web");
         assertProblem(
@@ -678,7 +678,7 @@ class HttpApiTest {
         "DELETE, /api/v1/servers, 'GET, POST'",
         "POST, /api/v1/events/stream, GET",
     })
-    void unsupportedMethodReturnsAllowHeader(String method, String path, String allowedMethods) {
+    void listsAllowedMethodsWhenMethodIsUnsupported(String method, String path, String allowedMethods) {
         var response = node.send(method, path, "application/json", "{}");
 
         assertProblem(response, 405, "method-not-allowed", method);

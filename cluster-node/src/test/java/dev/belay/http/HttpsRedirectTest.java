@@ -51,7 +51,7 @@ class HttpsRedirectTest {
                 HttpClient.newBuilder()
                         .followRedirects(HttpClient.Redirect.NORMAL)
                         .sslContext(
-                                ClientTls.pinnedToIfPresent(Optional.of(certificate.fingerprint())))
+                                ClientTls.pinnedOrTrustingAll(Optional.of(certificate.fingerprint())))
                         .build()) {
             var page =
                     client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());

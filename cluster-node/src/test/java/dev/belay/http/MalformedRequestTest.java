@@ -111,7 +111,7 @@ class MalformedRequestTest {
     }
 
     @Test
-    void randomBytesGetErrorResponseOrClosedConnection() throws Exception {
+    void answersRandomBytesWithErrorOrClosesConnection() throws Exception {
         var garbage = new byte[1024 * 1024];
         new Random(1).nextBytes(garbage);
 

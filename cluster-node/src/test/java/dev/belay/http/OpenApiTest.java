@@ -66,7 +66,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks that the OpenAPI document matches the code. */
 class OpenApiTest {
-    private static final Pattern OPERATION_IN_MANUAL =
+    private static final Pattern OPERATION_IN_DOCS =
             Pattern.compile("`(GET|POST|PUT|PATCH|DELETE) (/[a-z{}./-]*)`");
 
     private TestNode node;
@@ -119,17 +119,17 @@ class OpenApiTest {
     }
 
     @Test
-    void operationsMatchApiManual() throws IOException {
-        var manualOperations = new TreeSet<String>();
-        var matcher = OPERATION_IN_MANUAL.matcher(Files.readString(Path.of("../docs/api.md")));
+    void operationsMatchApiDocs() throws IOException {
+        var documentedOperations = new TreeSet<String>();
+        var matcher = OPERATION_IN_DOCS.matcher(Files.readString(Path.of("../docs/api.md")));
         while (matcher.find()) {
-            manualOperations.add(matcher.group(1) + " " + matcher.group(2));
+            documentedOperations.add(matcher.group(1) + " " + matcher.group(2));
         }
 
         assertThat(
                         operations().stream()
                                 .map(operation -> operation.method() + " " + operation.path()))
-                .containsExactlyInAnyOrderElementsOf(manualOperations);
+                .containsExactlyInAnyOrderElementsOf(documentedOperations);
     }
 
     /**

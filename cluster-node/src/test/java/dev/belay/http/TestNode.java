@@ -91,14 +91,14 @@ public final class TestNode implements AutoCloseable {
     }
 
     /** Adds a user with the viewer role, and returns the invitation code for the first login. */
-    public String invite(String name) {
+    public String inviteViewer(String name) {
         var invitationCode = Secrets.newInvitationCode();
         var request =
                 new AccessInput.AddUser(
                         name,
                         new Permissions(Role.VIEWER, List.of()),
                         Secrets.hashInvitation(invitationCode));
-        cluster.request(request, Caller.ROOT.auditEvent(request));
+        cluster.request(request, Caller.ROOT.auditRecord(request));
         return invitationCode;
     }
 

@@ -74,7 +74,7 @@ class TokenAuthenticationTest {
                 .join();
     }
 
-    private int listVmsStatus(String clientAddress, String authorization) throws Exception {
+    private int statusCodeOfListVms(String clientAddress, String authorization) throws Exception {
         return send(HttpRequest.GET("/api/v1/vms"), clientAddress, authorization)
                 .status()
                 .intValue();
@@ -92,15 +92,15 @@ class TokenAuthenticationTest {
     @ParameterizedTest
     @ValueSource(strings = {"127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1"})
     void loopbackClientNeedsNoToken(String clientAddress) throws Exception {
-        assertThat(listVmsStatus(clientAddress, "")).isEqualTo(200);
-        assertThat(listVmsStatus(clientAddress, "Bearer another")).isEqualTo(200);
+        assertThat(statusCodeOfListVms(clientAddress, "")).isEqualTo(200);
+        assertThat(statusCodeOfListVms(clientAddress, "Bearer another")).isEqualTo(200);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {REMOTE_ADDRESS, "2001:db8::7", "0.0.0.0"})
     void remoteClientNeedsExactToken(String clientAddress) throws Exception {
-        assertThat(listVmsStatus(clientAddress, "Bearer " + TOKEN)).isEqualTo(200);
-        assertThat(listVmsStatus(clientAddress, "bearer  " + TOKEN)).isEqualTo(200);
+        assertThat(statusCodeOfListVms(clientAddress, "Bearer " + TOKEN)).isEqualTo(200);
+        assertThat(statusCodeOfListVms(clientAddress, "bearer  " + TOKEN)).isEqualTo(200);
         for (var invalidHeader :
                 new String[] {
                     "",
@@ -111,7 +111,7 @@ class TokenAuthenticationTest {
                     "Bearer " + TOKEN + "=",
                     "Bearer " + TOKEN.substring(1)
                 }) {
-            assertThat(listVmsStatus(clientAddress, invalidHeader))
+            assertThat(statusCodeOfListVms(clientAddress, invalidHeader))
                     .as("'%s'", invalidHeader)
                     .isEqualTo(401);
         }
@@ -131,7 +131,7 @@ class TokenAuthenticationTest {
     void acceptsAllClientsWhenNoTokenIsConfigured() throws Exception {
         authenticator = new SharedTokenAuth(Optional.empty());
 
-        assertThat(listVmsStatus(REMOTE_ADDRESS, "")).isEqualTo(200);
+        assertThat(statusCodeOfListVms(REMOTE_ADDRESS, "")).isEqualTo(200);
     }
 
     @Test

@@ -75,7 +75,7 @@ class HyperVReaderTest {
         int length = newFile.length - VmcxWriter.KEY_TABLE_OFFSET;
         var file = ByteBuffer.allocate(oldFile.length + length).order(ByteOrder.LITTLE_ENDIAN);
         file.put(oldFile).put(newFile, VmcxWriter.KEY_TABLE_OFFSET, length);
-        addObjects(file, 1, 2, oldFile.length, length);
+        addObjectListEntries(file, 1, 2, oldFile.length, length);
 
         assertThat(parseSingleVm(file.putShort(oldFile.length + 4, (short) 2).array()).memoryMiB())
                 .isEqualTo(999);
@@ -86,7 +86,7 @@ class HyperVReaderTest {
     @Test
     void readsSelfReferencingObjectListOnce() {
         var file = minimalVmcx();
-        addObjects(file, 1, 1, VmcxWriter.OBJECT_LIST_OFFSET, 0x1000);
+        addObjectListEntries(file, 1, 1, VmcxWriter.OBJECT_LIST_OFFSET, 0x1000);
 
         assertThat(parseSingleVm(file.array()).disks()).hasSize(1);
     }
@@ -94,7 +94,7 @@ class HyperVReaderTest {
     @Test
     void rejectsOverlappingKeyTables() {
         var file = minimalVmcx();
-        addObjects(
+        addObjectListEntries(
                 file,
                 100,
                 2,
@@ -136,7 +136,7 @@ class HyperVReaderTest {
      * Adds identical entries to the object list. Type 1 is another object list, and type 2 a key
      * table.
      */
-    private static void addObjects(ByteBuffer file, int count, int type, int offset, int length) {
+    private static void addObjectListEntries(ByteBuffer file, int count, int type, int offset, int length) {
         file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count)
                 .position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);
         for (int i = 0; i < count; i++) {

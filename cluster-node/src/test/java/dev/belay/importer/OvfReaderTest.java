@@ -45,9 +45,9 @@ class OvfReaderTest {
 
     @Test
     void usesFirstConfigurationWhenNoneIsDefault() {
-        var content = OVF.replace("ovf:default=\"true\"", "").getBytes(UTF_8);
+        var ovfWithoutDefault = OVF.replace("ovf:default=\"true\"", "").getBytes(UTF_8);
 
-        assertThat(VmDescriptionParser.parse(content).getFirst().memoryMiB()).isEqualTo(2048);
+        assertThat(VmDescriptionParser.parse(ovfWithoutDefault).getFirst().memoryMiB()).isEqualTo(2048);
     }
 
     @Test

@@ -97,7 +97,7 @@ class ProxmoxReaderTest {
     }
 
     @Test
-    void warnsAboutNotesUnusedDisksAndFirewallRules() {
+    void warnsAboutUnusedDisksFirewallRulesAndNotes() {
         assertThat(
                         String.join(
                                 " ",

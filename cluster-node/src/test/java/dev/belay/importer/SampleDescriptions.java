@@ -271,26 +271,26 @@ final class SampleDescriptions {
      * defaults.
      */
     static byte[] xvaDescription(Map<String, Object> overrides) {
-        var vm = new HashMap<String, Object>();
-        vm.put("name_label", "Files");
-        vm.put("uuid", UUID);
-        vm.put("HVM_boot_policy", "BIOS order");
-        vm.put("HVM_boot_params", Map.of("firmware", "uefi"));
-        vm.put("platform", Map.of("secureboot", "true", "viridian", "true"));
-        vm.put("VCPUs_at_startup", 2);
-        vm.put("VCPUs_max", 4);
-        vm.put("memory_static_max", 2 * GIB);
-        vm.put("VBDs", List.of("Ref:10", "Ref:11", "Ref:12", "Ref:13"));
-        vm.put("VIFs", List.of("Ref:31", "Ref:30"));
-        vm.put("VTPMs", List.of("Ref:40"));
-        vm.putAll(overrides);
+        var vmFields = new HashMap<String, Object>();
+        vmFields.put("name_label", "Files");
+        vmFields.put("uuid", UUID);
+        vmFields.put("HVM_boot_policy", "BIOS order");
+        vmFields.put("HVM_boot_params", Map.of("firmware", "uefi"));
+        vmFields.put("platform", Map.of("secureboot", "true", "viridian", "true"));
+        vmFields.put("VCPUs_at_startup", 2);
+        vmFields.put("VCPUs_max", 4);
+        vmFields.put("memory_static_max", 2 * GIB);
+        vmFields.put("VBDs", List.of("Ref:10", "Ref:11", "Ref:12", "Ref:13"));
+        vmFields.put("VIFs", List.of("Ref:31", "Ref:30"));
+        vmFields.put("VTPMs", List.of("Ref:40"));
+        vmFields.putAll(overrides);
         return TestVmDescriptions.ovaXml(
                 List.of(
                         xvaObject(
                                 "VM",
                                 "Ref:0",
                                 Map.of("is_a_snapshot", true, "is_a_template", true)),
-                        xvaObject("VM", "Ref:1", vm),
+                        xvaObject("VM", "Ref:1", vmFields),
                         xvaObject(
                                 "VM_guest_metrics",
                                 "Ref:2",

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class VmDescriptionParserTest {
     @Test
-    void everyFormatIsRecognizedByItsContent() {
+    void recognizesEveryFormatByContent() {
         for (var content :
                 List.of(
                         MINIMAL_VM.ovf(),

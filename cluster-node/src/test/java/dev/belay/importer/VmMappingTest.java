@@ -84,7 +84,7 @@ class VmMappingTest {
     }
 
     @Test
-    void disablesAbsentTpmAndIgnoresNilUuid() {
+    void ignoresNilUuidAndDisablesTpmIfSourceHasNone() {
         assertThat(
                         mapVm(LINUX_CONFIG + "smbios1: uuid=00000000-0000-0000-0000-000000000000")
                                 .spec()

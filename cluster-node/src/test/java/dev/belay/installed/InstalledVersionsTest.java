@@ -43,7 +43,7 @@ class InstalledVersionsTest {
     }
 
     @Test
-    void setCurrentSwitchesCurrentLink() {
+    void switchesCurrentVersion() {
         versions.setCurrent(versions.get(Link.PREVIOUS).orElseThrow());
 
         assertThat(versions.get(Link.CURRENT)).isEqualTo(versions.get(Link.PREVIOUS));

@@ -85,7 +85,7 @@ class ProgressJobTest {
     }
 
     @Test
-    void closeLeavesJobRunningOnceCancellationIsDisabled() {
+    void jobSurvivesCloseOnceCancellationIsDisabled() {
         var job = new ProgressJob("test", this::blockUntilReleased);
         assertThat(job.nextUpdate()).isPresent();
         job.disableCancellation();
@@ -98,7 +98,7 @@ class ProgressJobTest {
     }
 
     @Test
-    void closeCallsCancelHandlerInsteadOfInterrupting() throws InterruptedException {
+    void closingInvokesCancelHandlerInsteadOfInterrupting() throws InterruptedException {
         var job = new ProgressJob(releaseLatch::countDown).start("test", this::blockUntilReleased);
         assertThat(job.awaitReader(Duration.ZERO)).isFalse();
 
@@ -110,7 +110,7 @@ class ProgressJobTest {
     }
 
     private void blockUntilReleased(ProgressJob job) {
-        job.reporter().reportPercent(1);
+        job.nonThrowingReporter().reportPercent(1);
         try {
             releaseLatch.await();
             wasTaskInterrupted.complete(Thread.interrupted());

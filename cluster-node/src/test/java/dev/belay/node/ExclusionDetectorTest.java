@@ -90,7 +90,7 @@ class ExclusionDetectorTest {
      * join.
      */
     @Test
-    void lossOfQuorumRestartsTimeout() {
+    void restartsTimeoutWhenQuorumIsLost() {
         assertThat(isExcluded(1, true, Duration.ZERO)).isFalse();
         assertThat(isExcluded(1, false, AFTER_TIMEOUT.dividedBy(2))).isFalse();
         assertThat(isExcluded(1, true, AFTER_TIMEOUT)).as("timeout restarted").isFalse();

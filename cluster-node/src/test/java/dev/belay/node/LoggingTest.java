@@ -46,10 +46,10 @@ class LoggingTest {
     }
 
     @Test
-    void filtersOnlyExpectedSeedNodeWarnings() {
-        var event = new LoggingEvent();
-        event.setMessage("Cluster Node [a] - Couldn't join seed nodes after [2] attempts");
-        assertThat(new SeedNodeLogFilter().decide(event)).isEqualTo(FilterReply.DENY);
+    void suppressesOnlySeedNodeWarnings() {
+        var seedNodeEvent = new LoggingEvent();
+        seedNodeEvent.setMessage("Cluster Node [a] - Couldn't join seed nodes after [2] attempts");
+        assertThat(new SeedNodeLogFilter().decide(seedNodeEvent)).isEqualTo(FilterReply.DENY);
         var otherEvent = new LoggingEvent();
         otherEvent.setMessage("Cluster Node [a] - Couldn't establish a connection");
         assertThat(new SeedNodeLogFilter().decide(otherEvent)).isEqualTo(FilterReply.NEUTRAL);

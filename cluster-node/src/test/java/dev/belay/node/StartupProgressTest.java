@@ -11,20 +11,20 @@ import org.junit.jupiter.api.Test;
 
 class StartupProgressTest {
     private final AtomicLong appliedOffset = new AtomicLong(3);
-    private volatile CompletionStage<Long> committedOffset =
+    private volatile CompletionStage<Long> latestOffset =
             CompletableFuture.failedStage(new IllegalStateException("no leader"));
 
     @Test
-    void becomesReadyAfterReachingCommittedOffset() {
+    void becomesReadyAfterCatchingUpWithClusterLog() {
         try (var progress =
                 new StartupProgress(
                         () -> true,
-                        () -> committedOffset,
+                        () -> latestOffset,
                         offset -> appliedOffset.get() >= offset)) {
             progress.start();
             assertThat(progress.notReadyReason().orElseThrow()).contains("catching up");
 
-            committedOffset = CompletableFuture.completedStage(7L);
+            latestOffset = CompletableFuture.completedStage(7L);
             appliedOffset.set(6);
             assertThat(progress.isCaughtUp()).isFalse();
 
@@ -36,7 +36,7 @@ class StartupProgressTest {
 
     @Test
     void reportsMissingClusterMembershipBeforeOtherReasons() {
-        try (var progress = new StartupProgress(() -> false, () -> committedOffset, _ -> true)) {
+        try (var progress = new StartupProgress(() -> false, () -> latestOffset, _ -> true)) {
             assertThat(progress.notReadyReason().orElseThrow()).contains("not a member");
         }
     }

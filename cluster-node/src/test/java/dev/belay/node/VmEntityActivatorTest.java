@@ -29,7 +29,7 @@ class VmEntityActivatorTest {
 
     private final Set<VmName> activeEntities = ConcurrentHashMap.newKeySet();
     private final List<VmName> activations = new CopyOnWriteArrayList<>();
-    private volatile boolean isLeader = true;
+    private volatile boolean isJournalLeader = true;
 
     private static Present createdVm(VmName name, int priority) {
         var spec = VmSpec.of(name, 256).withPriority(priority);
@@ -47,7 +47,7 @@ class VmEntityActivatorTest {
                         createdVm(HIGH_PRIORITY_VM, 9));
         var activator =
                 new VmEntityActivator(
-                        () -> isLeader,
+                        () -> isJournalLeader,
                         () -> vms,
                         activeEntities::contains,
                         vm -> {
@@ -77,14 +77,14 @@ class VmEntityActivatorTest {
 
     @Test
     void activatesEntitiesOnlyOnJournalLeader() {
-        isLeader = false;
+        isJournalLeader = false;
         try (var task = activatorTask()) {
             task.start();
             await().atMost(Duration.ofSeconds(60))
                     .during(java.time.Duration.ofMillis(1500))
                     .until(activations::isEmpty);
 
-            isLeader = true;
+            isJournalLeader = true;
 
             await().atMost(Duration.ofSeconds(60)).until(() -> activations.size() == 3);
         }

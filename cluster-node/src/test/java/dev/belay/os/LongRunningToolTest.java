@@ -61,13 +61,13 @@ class LongRunningToolTest {
 
     @Test
     void longOutputIsStreamed() {
-        var length = new AtomicLong();
+        var outputBytes = new AtomicLong();
         var result =
                 shell("echo note >&2; exec head -c 5000000 /dev/zero")
                         .withOutputReader(
-                                in -> length.set(in.transferTo(OutputStream.nullOutputStream())))
+                                in -> outputBytes.set(in.transferTo(OutputStream.nullOutputStream())))
                         .run();
-        assertThat(length).hasValue(5_000_000);
+        assertThat(outputBytes).hasValue(5_000_000);
         assertThat(result).isEqualTo(new Tool.Result(0, "note\n"));
     }
 

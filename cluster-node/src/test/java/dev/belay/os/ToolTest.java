@@ -50,8 +50,8 @@ class ToolTest {
     @Test
     @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void timesOutWhenProgramDoesNotReadLargeInput() throws Exception {
-        var running = Tool.of(ENDLESS_COMMAND).withInput("x".repeat(2_000_000)).start();
-        assertThat(running.finishWithin(Duration.ofMillis(1), "tail"))
+        var process = Tool.of(ENDLESS_COMMAND).withInput("x".repeat(2_000_000)).start();
+        assertThat(process.awaitExitOrKill(Duration.ofMillis(1), "tail"))
                 .isEqualTo(new Tool.Result(-1, "tail timed out after 1 ms"));
     }
 

@@ -24,20 +24,20 @@ class FileAccessProblemTest {
         image = Files.writeString(directory.resolve("web.qcow2"), "data");
     }
 
-    private static String problem(Path file) {
+    private static String problemWith(Path file) {
         return FileAccessProblem.of("The image", file).orElse("no problem");
     }
 
     @Test
     void explainsWhyFileIsUnusable() throws IOException {
-        assertThat(problem(image)).isEqualTo("no problem");
-        assertThat(problem(directory)).contains("is a directory");
-        assertThat(problem(directory.resolve("db.qcow2")))
+        assertThat(problemWith(image)).isEqualTo("no problem");
+        assertThat(problemWith(directory)).contains("is a directory");
+        assertThat(problemWith(directory.resolve("db.qcow2")))
                 .endsWith("db.qcow2 does not exist on this server.");
-        assertThat(problem(Path.of(image + " ")))
+        assertThat(problemWith(Path.of(image + " ")))
                 .contains("web.qcow2 ' does not exist", "trailing space");
         var link = Files.createSymbolicLink(directory.resolve("link"), Path.of("/srv/none"));
-        assertThat(problem(link)).contains("symlink to /srv/none");
+        assertThat(problemWith(link)).contains("symlink to /srv/none");
     }
 
     /** Opening a pipe would block forever. Block devices are the only special files allowed. */
@@ -47,8 +47,8 @@ class FileAccessProblemTest {
         var result = Tool.run(Duration.ofSeconds(30), List.of("mkfifo", pipe.toString()));
         assertThat(result.isSuccess()).as(result.errorMessage()).isTrue();
 
-        assertThat(problem(pipe)).contains("is a pipe");
-        assertThat(problem(Path.of("/dev/null"))).contains("special file");
+        assertThat(problemWith(pipe)).contains("is a pipe");
+        assertThat(problemWith(Path.of("/dev/null"))).contains("special file");
     }
 
     /**
@@ -57,8 +57,8 @@ class FileAccessProblemTest {
      */
     @Test
     void rejectsPerProcessPaths() {
-        assertThat(problem(Path.of("/dev/fd/0"))).contains("per-process path");
-        assertThat(problem(Path.of("/proc/self/fd/0"))).contains("per-process path");
+        assertThat(problemWith(Path.of("/dev/fd/0"))).contains("per-process path");
+        assertThat(problemWith(Path.of("/proc/self/fd/0"))).contains("per-process path");
     }
 
     @Test
@@ -66,6 +66,6 @@ class FileAccessProblemTest {
         Files.setPosixFilePermissions(image, PosixFilePermissions.fromString("-w-------"));
         assumeThat(Files.isReadable(image)).as("file is readable (always true for root)").isFalse();
 
-        assertThat(problem(image)).contains("mode -w-------", "chmod a+r " + image);
+        assertThat(problemWith(image)).contains("mode -w-------", "chmod a+r " + image);
     }
 }

@@ -237,11 +237,11 @@ final class KvmScenarios {
     private void testMirror() throws Exception {
         lab.establishPair(lab.a, 1, lab.b, 2);
         awaitReplies();
-        long acknowledged = clients.getLast().lastSequenceNumber();
+        long acknowledgedLines = clients.getLast().lastSequenceNumber();
         lab.kill(lab.a, 1);
         lab.start(lab.b, 3);
         assertConfinedKvm(lab.b, 3);
-        assertThat(lab.storedLineCount()).isGreaterThanOrEqualTo(acknowledged);
+        assertThat(lab.storedLineCount()).isGreaterThanOrEqualTo(acknowledgedLines);
     }
 
     private void testMigration() throws Exception {
@@ -281,7 +281,7 @@ final class KvmScenarios {
         var nic = baseSpec.nics().getFirst().withVlan(VlanNetwork.VLAN);
         var spec =
                 baseSpec.withNics(List.of(nic))
-                        .withBoot(PairLab.bootWithArgument(baseSpec, "belay.shell=10"))
+                        .withKernelBoot(PairLab.bootWithArgument(baseSpec, "belay.shell=10"))
                         .withResolvedHardware(
                                 Hardware.UNSPECIFIED
                                         .withCpu(Optional.of("x86-64-v2"))
@@ -302,8 +302,8 @@ final class KvmScenarios {
                         // Traffic now goes through a tunnel, which must carry full-size frames
                         // including their VLAN tag.
                         var command = "head -c 20000 /dev/zero | tr '\\0' x; echo";
-                        assertThat(lab.a.request(1, 10, command, TIMEOUT)).hasSize(20_000);
-                        assertThat(lab.a.request(1, 7, "x".repeat(9000), TIMEOUT)).hasSize(9002);
+                        assertThat(lab.a.sendToGuest(1, 10, command, TIMEOUT)).hasSize(20_000);
+                        assertThat(lab.a.sendToGuest(1, 7, "x".repeat(9000), TIMEOUT)).hasSize(9002);
                         network.repairUplink();
                         awaitReplies();
 

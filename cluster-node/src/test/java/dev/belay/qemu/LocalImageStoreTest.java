@@ -99,7 +99,7 @@ class LocalImageStoreTest {
     }
 
     /** Reads to the end of the channel, by which time the import has finished changing files. */
-    private static String lastProgressMessage(DataChannel channel) throws IOException {
+    private static String awaitFinalMessage(DataChannel channel) throws IOException {
         try (channel) {
             var last = "";
             for (var chunk = channel.read(); chunk.length > 0; chunk = channel.read()) {
@@ -118,7 +118,7 @@ class LocalImageStoreTest {
     void isoIsCopiedCompletely() throws IOException {
         var channel = startImport(storeWithUnlimitedSpace(), writeIso(), this::register);
 
-        assertThat(lastProgressMessage(channel)).contains("\"done\":true");
+        assertThat(awaitFinalMessage(channel)).contains("\"done\":true");
 
         assertThat(registeredImages.getFirst().bytes()).isEqualTo(IMAGE_BYTES);
     }
@@ -163,7 +163,7 @@ class LocalImageStoreTest {
                         writeFileWithMagic(""),
                         this::register);
 
-        assertThat(lastProgressMessage(channel)).contains("0 MiB are free", "Free up space");
+        assertThat(awaitFinalMessage(channel)).contains("0 MiB are free", "Free up space");
 
         assertNoImageOrFileExists();
     }
@@ -176,7 +176,7 @@ class LocalImageStoreTest {
                         writeIso(),
                         this::register);
 
-        assertThat(lastProgressMessage(channel)).contains("Free up space");
+        assertThat(awaitFinalMessage(channel)).contains("Free up space");
 
         assertNoImageOrFileExists();
     }
@@ -205,7 +205,7 @@ class LocalImageStoreTest {
             out.setLength(IMAGE_BYTES / 2);
         }
 
-        assertThat(lastProgressMessage(channel)).contains("changed while");
+        assertThat(awaitFinalMessage(channel)).contains("changed while");
 
         assertNoImageOrFileExists();
     }
@@ -248,7 +248,7 @@ class LocalImageStoreTest {
 
     /** {@code reconcile} cleans up the directory and returns the images that this server lacks. */
     @Test
-    void cleanupKeepsUnrelatedFilesAndSetsAsideTruncatedImage() throws IOException {
+    void reconcileKeepsUnrelatedFilesAndSetsAsideTruncatedImage() throws IOException {
         var directory = Files.createDirectories(settings.disksDir().resolve("images"));
         for (var name :
                 List.of(

@@ -51,13 +51,13 @@ class LockstepSelfTestResultTest {
         Files.createFile(dir.resolve("qemu"));
     }
 
-    private LockstepSelfTest newSelfTest(Optional<Path> resultsDir) {
-        return newSelfTest(resultsDir, "6.12.1", 2_400_000);
+    private LockstepSelfTest newSelfTest(Optional<Path> markerDirectory) {
+        return newSelfTest(markerDirectory, "6.12.1", 2_400_000);
     }
 
     private LockstepSelfTest newSelfTest(
-            Optional<Path> resultsDir, String kernelVersion, long tscKhz) {
-        var settings = SettingsWithoutQemu.create(dir, resultsDir);
+            Optional<Path> markerDirectory, String kernelVersion, long tscKhz) {
+        var settings = SettingsWithoutQemu.create(dir, markerDirectory);
         return new LockstepSelfTest(
                 settings,
                 QemuBuild.of(settings.qemuBinary()).orElseThrow(),
@@ -71,12 +71,12 @@ class LockstepSelfTestResultTest {
 
     @Test
     void cachesSuccessEvenIfCleanupFails() {
-        var resultsDir = Optional.of(dir.resolve("results"));
-        var selfTest = newSelfTest(resultsDir);
+        var markerDirectory = Optional.of(dir.resolve("results"));
+        var selfTest = newSelfTest(markerDirectory);
         selfTest.start();
         await().atMost(Duration.ofSeconds(60)).until(() -> selfTest.problem().isEmpty());
         assertThat(trialCount).hasValue(1);
-        var afterRestart = newSelfTest(resultsDir);
+        var afterRestart = newSelfTest(markerDirectory);
         afterRestart.start();
         assertThat(afterRestart.problem()).isEmpty();
         assertThat(trialCount).hasValue(1);
@@ -84,10 +84,10 @@ class LockstepSelfTestResultTest {
 
     @Test
     void reportsLockOwnerWhileWaitingForLock() throws IOException {
-        var lock = Files.createDirectories(dir.resolve("results")).resolve("lock");
+        var lockFile = Files.createDirectories(dir.resolve("results")).resolve("lock");
         var selfTest = newSelfTest(Optional.of(dir.resolve("results")));
         try (var channel =
-                FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             channel.lock();
             channel.write(ByteBuffer.wrap("bravo (process 7)".getBytes(StandardCharsets.UTF_8)));
             selfTest.start();
@@ -116,13 +116,13 @@ class LockstepSelfTestResultTest {
 
     @Test
     void cachedSuccessSurvivesTscJitterButNotKernelChange() {
-        var resultsDir = Optional.of(dir.resolve("results"));
-        var selfTest = newSelfTest(resultsDir, "6.12.1", 2_400_000);
+        var markerDirectory = Optional.of(dir.resolve("results"));
+        var selfTest = newSelfTest(markerDirectory, "6.12.1", 2_400_000);
         selfTest.start();
         await().atMost(Duration.ofSeconds(60)).until(selfTest::hasPassed);
 
-        assertThat(newSelfTest(resultsDir, "6.12.1", 2_400_017).hasPassed()).isTrue();
-        var afterKernelUpdate = newSelfTest(resultsDir, "6.12.2", 2_400_000);
+        assertThat(newSelfTest(markerDirectory, "6.12.1", 2_400_017).hasPassed()).isTrue();
+        var afterKernelUpdate = newSelfTest(markerDirectory, "6.12.2", 2_400_000);
         assertThat(afterKernelUpdate.hasPassed()).isFalse();
         afterKernelUpdate.start();
         await().atMost(Duration.ofSeconds(60)).until(() -> afterKernelUpdate.problem().isEmpty());

@@ -26,7 +26,7 @@ class MissingSourceImageTest {
     void serverWithDiskCopyNeedsNoImage() throws IOException {
         var settings = SettingsWithoutQemu.create(directory, Optional.empty());
         var diskCopies = new DiskCopyFiles(settings);
-        var check = new SpecCheck(new QemuInstallation(settings));
+        var specCheck = new SpecCheck(new QemuInstallation(settings));
         var missingImage = directory.resolve("gone.raw").toString();
         var spec =
                 VmSpec.of(new VmName("web"), 128)
@@ -39,19 +39,19 @@ class MissingSourceImageTest {
                                                 "raw",
                                                 0)))
                         .withPriority(0);
-        assertThat(check.problems(diskCopies.withoutUnneededImages(spec)))
+        assertThat(specCheck.problems(diskCopies.withoutUnneededImages(spec)))
                 .singleElement()
                 .asString()
                 .contains(missingImage);
 
         var vmDirectory = Files.createDirectories(diskCopies.paths().root().resolve("web"));
         Files.writeString(vmDirectory.resolve("root.raw"), "data");
-        assertThat(check.problems(diskCopies.withoutUnneededImages(spec))).isEmpty();
+        assertThat(specCheck.problems(diskCopies.withoutUnneededImages(spec))).isEmpty();
 
         Files.writeString(
                 vmDirectory.resolve("mark.json"),
                 "{\"kind\":\"UNUSED\",\"epoch\":{\"value\":1},\"disks\":[\"root\"]}");
-        assertThat(check.problems(diskCopies.withoutUnneededImages(spec)))
+        assertThat(specCheck.problems(diskCopies.withoutUnneededImages(spec)))
                 .as("the image is needed to recreate a disk that was never used")
                 .isNotEmpty();
     }

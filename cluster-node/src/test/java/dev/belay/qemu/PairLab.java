@@ -88,7 +88,7 @@ final class PairLab implements AutoCloseable {
     }
 
     static Optional<KernelBoot> bootWithArgument(VmSpec spec, String argument) {
-        return spec.boot()
+        return spec.kernelBoot()
                 .map(boot ->
                         new KernelBoot(
                                 boot.kernel(), boot.initrd(), boot.commandLine() + " " + argument));
@@ -99,7 +99,7 @@ final class PairLab implements AutoCloseable {
      * so that the guest's connections survive repeated failovers.
      */
     static VmSpec atSystemLevel(VmSpec spec) {
-        return spec.withBoot(bootWithArgument(spec, "sysctl.net.ipv4.tcp_syncookies=2"))
+        return spec.withKernelBoot(bootWithArgument(spec, "sysctl.net.ipv4.tcp_syncookies=2"))
                 .withLevel(ProtectionLevel.SYSTEM);
     }
 
@@ -116,17 +116,17 @@ final class PairLab implements AutoCloseable {
     }
 
     /** Returns the link-local address of the guest's first NIC. */
-    String guestIpv6() {
+    String guestIpv6Address() {
         return "fe80::5054:ff:fe78:%d%%%s".formatted(10 + GUEST_NUMBER, a.bridge);
     }
 
     boolean isReachableOverIpv6(Duration timeout) {
-        return isReachable(guestIpv6(), timeout);
+        return isReachable(guestIpv6Address(), timeout);
     }
 
     private static boolean isReachable(String host, Duration timeout) {
         try {
-            return QemuLab.request(host, 7, "hello", timeout).equals("1 hello");
+            return QemuLab.sendLine(host, 7, "hello", timeout).equals("1 hello");
         } catch (IOException e) {
             return false;
         }
@@ -174,7 +174,7 @@ final class PairLab implements AutoCloseable {
     /** Gives the VM a shell and a second disk, /dev/vdb. */
     void useDataDisk(DiskSpec dataDisk, PairPurpose newPurpose) {
         useSpec(
-                spec.withBoot(bootWithArgument(spec, "belay.shell=10"))
+                spec.withKernelBoot(bootWithArgument(spec, "belay.shell=10"))
                         .withDisks(
                                 List.of(disk("root").withFastPath(dataDisk.fastPath()), dataDisk))
                         .withLevel(
@@ -186,7 +186,7 @@ final class PairLab implements AutoCloseable {
 
     void runInGuest(String script) throws IOException {
         assertThat(
-                        a.request(
+                        a.sendToGuest(
                                 GUEST_NUMBER,
                                 10,
                                 "(%s) </dev/null >/tmp/out 2>&1 && echo ok || xargs </tmp/out"
@@ -246,7 +246,7 @@ final class PairLab implements AutoCloseable {
 
     long storedLineCount() throws IOException {
         return Long.parseLong(
-                a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
+                a.sendToGuest(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
     }
 
     ProcessHandle qemuProcess(QemuLab server, int epoch) throws IOException {
@@ -264,7 +264,7 @@ final class PairLab implements AutoCloseable {
         return ProcessHandle.of(process.program().pid()).orElseThrow();
     }
 
-    static void signal(ProcessHandle process, String signalName) {
+    static void sendSignal(ProcessHandle process, String signalName) {
         Tool.run(
                 Duration.ofSeconds(30),
                 List.of("kill", "-" + signalName, Long.toString(process.pid())));

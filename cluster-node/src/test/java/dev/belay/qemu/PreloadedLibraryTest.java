@@ -50,7 +50,7 @@ class PreloadedLibraryTest {
             int bound = maxHoleBlocks;
             var image = createSparseImage("image" + bound, () -> random.nextInt(bound));
 
-            assertThat(qemuImg(seekLibrary, "convert", image, copy).output()).isEmpty();
+            assertThat(runQemuImg(seekLibrary, "convert", image, copy).output()).isEmpty();
             assertThat(Files.mismatch(image, copy)).as("holes below %d blocks", bound).isNegative();
         }
     }
@@ -61,10 +61,10 @@ class PreloadedLibraryTest {
         var zeros = Files.write(directory.resolve("zeros"), new byte[IMAGE_BYTES]);
         var image = createSparseImage("image", () -> 0);
 
-        assertThat(qemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
+        assertThat(runQemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
                 .contains("Permission denied");
         assertThat(
-                        qemuImg(fakeZfsLibrary + " " + seekLibrary, "convert", "-n", zeros, image)
+                        runQemuImg(fakeZfsLibrary + " " + seekLibrary, "convert", "-n", zeros, image)
                                 .output())
                 .isEmpty();
         assertThat(Files.mismatch(image, zeros)).isNegative();
@@ -114,14 +114,14 @@ class PreloadedLibraryTest {
     private static List<Long> holeLengths(String preloadedLibraries, Path image)
             throws IOException {
         return new ObjectMapper()
-                .readTree(qemuImg(preloadedLibraries, "map", "--output=json", image).output())
+                .readTree(runQemuImg(preloadedLibraries, "map", "--output=json", image).output())
                 .valueStream()
                 .filter(range -> !range.path("data").asBoolean())
                 .map(range -> range.path("length").asLong())
                 .toList();
     }
 
-    private static Tool.Result qemuImg(String preloadedLibraries, Object... arguments) {
+    private static Tool.Result runQemuImg(String preloadedLibraries, Object... arguments) {
         var program =
                 Stream.of(
                         "env", "LD_PRELOAD=" + preloadedLibraries, System.getenv("BELAY_QEMU_IMG"));

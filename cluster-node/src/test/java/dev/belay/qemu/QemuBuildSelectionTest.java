@@ -160,7 +160,7 @@ class QemuBuildSelectionTest {
     }
 
     @Test
-    void secondaryUsesPrimaryBuildWhileNewVmUsesNewBuild() throws IOException {
+    void secondaryMatchesBuildOfPrimaryButNewVmUsesNewBuild() throws IOException {
         var primaryHost = alpha.orElseThrow();
         var secondaryHost = bravo.orElseThrow();
         var primary = new ReplicaId(new VmName("web"), new Epoch(1), ALPHA, INCARNATION);

@@ -129,8 +129,8 @@ class QemuInstallationsTest {
                 .as("another build of the same version")
                 .isEqualTo("11.2.0");
 
-        for (var unknownBuild : List.of("11.1.2-gone", "../../etc", "11.1.3-a/bin")) {
-            primaryBuild = Optional.of(unknownBuild);
+        for (var missingBuild : List.of("11.1.2-gone", "../../etc", "11.1.3-a/bin")) {
+            primaryBuild = Optional.of(missingBuild);
             assertThatThrownBy(() -> chooseInstallationFor(PairPurpose.LOCKSTEP))
                     .isInstanceOf(HypervisorException.class)
                     .hasMessageContaining("no longer installed")

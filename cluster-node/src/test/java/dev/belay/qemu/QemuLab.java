@@ -234,7 +234,7 @@ public final class QemuLab implements AutoCloseable {
 
     VmSpec spec(String vm, int guestNumber, List<DiskSpec> disks) {
         return VmSpec.of(new VmName(vm), 128)
-                .withBoot(
+                .withKernelBoot(
                         Optional.of(
                                 new KernelBoot(
                                         pathFromEnv("BELAY_GUEST_KERNEL").toString(),
@@ -256,11 +256,11 @@ public final class QemuLab implements AutoCloseable {
     }
 
     /** Sends one line to the guest and returns its reply. */
-    String request(int guestNumber, int port, String line, Duration timeout) throws IOException {
-        return request(guestAddress(guestNumber), port, line, timeout);
+    String sendToGuest(int guestNumber, int port, String line, Duration timeout) throws IOException {
+        return sendLine(guestAddress(guestNumber), port, line, timeout);
     }
 
-    static String request(String host, int port, String line, Duration timeout) throws IOException {
+    static String sendLine(String host, int port, String line, Duration timeout) throws IOException {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(host, port), (int) timeout.toMillis());
             socket.setSoTimeout((int) timeout.toMillis());
@@ -279,7 +279,7 @@ public final class QemuLab implements AutoCloseable {
 
     String bootId(int guestNumber) throws IOException {
         // Port 9 replies with the boot ID, the uptime and a counter.
-        return request(guestNumber, 9, "", Duration.ofSeconds(60)).split(" ", 2)[0];
+        return sendToGuest(guestNumber, 9, "", Duration.ofSeconds(60)).split(" ", 2)[0];
     }
 
     String awaitEcho(int guestNumber) throws InterruptedException {
@@ -287,7 +287,7 @@ public final class QemuLab implements AutoCloseable {
                 ;
                 Thread.sleep(50)) {
             try {
-                return request(guestNumber, 7, "hello", Duration.ofSeconds(2));
+                return sendToGuest(guestNumber, 7, "hello", Duration.ofSeconds(2));
             } catch (IOException e) {
                 if (System.nanoTime() > deadlineNanos) {
                     throw new AssertionError("The guest does not answer: " + serialOutput(), e);

@@ -88,19 +88,19 @@ class QemuProberTest {
 
     @Test
     void detectsMachineTypeOrCpuMismatch() {
-        assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "EPYC")).isEmpty();
+        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, MACHINE, "EPYC")).isEmpty();
         assertThat(
-                        QemuProber.describeMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC")
+                        QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC")
                                 .orElseThrow())
                 .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
         assertThat(
-                        QemuProber.describeMismatch(
+                        QemuProber.describeMachineOrCpuMismatch(
                                 COMMAND_LINE, "pc-i440fx-11.1,accel=kvm:tcg", "EPYC"))
                 .as("a changed accelerator setting is not a mismatch")
                 .isEmpty();
-        assertThat(QemuProber.describeMismatch(COMMAND_LINE, MACHINE, "").orElseThrow())
+        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, MACHINE, "").orElseThrow())
                 .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");
-        assertThat(QemuProber.describeMismatch(COMMAND_LINE.subList(0, 3), MACHINE, "")).isEmpty();
+        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE.subList(0, 3), MACHINE, "")).isEmpty();
     }
 
     @Test

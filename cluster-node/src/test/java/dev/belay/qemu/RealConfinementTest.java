@@ -82,7 +82,7 @@ class RealConfinementTest {
                                 replicaId,
                                 lab.a
                                         .spec(vm, guestNumber, List.of(disks))
-                                        .withBoot(Optional.empty()),
+                                        .withKernelBoot(Optional.empty()),
                                 DiskHistory.NONE));
         return ReplicaFiles.of(lab.a.settings.runDir(), replicaId.vm(), replicaId.epoch());
     }
@@ -170,14 +170,14 @@ class RealConfinementTest {
     void rootOnlyImagesAreUsableAndKeepTheirPermissions() throws IOException {
         var baseImage = lab.a.dir.resolve("base.qcow2");
         var topImage = lab.a.dir.resolve("tôp.qcow2");
-        var data = lab.a.dir.resolve("data.raw");
+        var dataFile = lab.a.dir.resolve("data.raw");
         qemuImg("create -f raw %s 8M".formatted(lab.a.dir.resolve("bottom.raw")));
         qemuImg("create -f qcow2 -b bottom.raw -F raw " + baseImage);
         qemuImg(
                 "create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s"
-                        .formatted(data, topImage));
+                        .formatted(dataFile, topImage));
         var ownerOnly = PosixFilePermissions.fromString("rw-------");
-        for (var file : List.of(baseImage, topImage, data)) {
+        for (var file : List.of(baseImage, topImage, dataFile)) {
             Files.setPosixFilePermissions(file, ownerOnly);
         }
 
@@ -214,7 +214,7 @@ class RealConfinementTest {
     }
 
     @Test
-    void rejectsImageWhoseHeaderRefersToForeignFiles() {
+    void rejectsImageThatRefersToOtherVmOrOutsideItsDirectory() {
         startVm("other", 2, PairLab.disk("root"));
         var topImage = lab.a.dir.resolve("top.qcow2");
         qemuImg(
@@ -247,7 +247,7 @@ class RealConfinementTest {
                                 secretFile,
                                 diskCopies.paths().hiddenOverlay(vm, PairLab.disk("root"), epoch)));
 
-        assertThatThrownBy(() -> disks.prepare(lab.spec(), new Epoch(3), DiskHistory.HAS_RUN))
+        assertThatThrownBy(() -> disks.prepareForStart(lab.spec(), new Epoch(3), DiskHistory.HAS_RUN))
                 .hasMessageContaining("was altered");
         assertThat(secretFile).hasContent("secret");
     }

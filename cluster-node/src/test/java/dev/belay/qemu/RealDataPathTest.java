@@ -53,7 +53,7 @@ class RealDataPathTest {
 
     RealDataPathTest() throws IOException {}
 
-    private static long usedMib(Path file) {
+    private static long usedMiB(Path file) {
         return Long.parseLong(
                         Tool.run(TIMEOUT, List.of("stat", "-c", "%b", file.toString()))
                                 .output()
@@ -62,9 +62,9 @@ class RealDataPathTest {
                 / MIB;
     }
 
-    private List<Long> usedMibOnBothServers() {
+    private List<Long> usedMiBOnBothServers() {
         return Stream.of(lab.a, lab.b)
-                .map(server -> usedMib(PairLab.diskFile(server, "data.raw")))
+                .map(server -> usedMiB(PairLab.diskFile(server, "data.raw")))
                 .toList();
     }
 
@@ -87,11 +87,11 @@ class RealDataPathTest {
     void sharedDiskIsLockedAndTrimFreesItsSpace(boolean fastPath) throws Exception {
         var file = startWithSharedDisk(disk -> disk.withFastPath(fastPath));
         assertThat(lab.storageQmp(lab.a, 1).blockNodes().containsKey("file1")).isEqualTo(!fastPath);
-        assertThat(usedMib(file)).isEqualTo(8);
+        assertThat(usedMiB(file)).isEqualTo(8);
 
         lab.runInGuest("blkdiscard /dev/vdb");
 
-        assertThat(usedMib(file)).isZero();
+        assertThat(usedMiB(file)).isZero();
         assertThatThrownBy(() ->
                         awaitResult(
                                 lab.b
@@ -105,7 +105,7 @@ class RealDataPathTest {
     void preallocatedSharedDiskKeepsItsSpace() throws Exception {
         var file = startWithSharedDisk(disk -> disk.withPreallocate(true));
         lab.runInGuest("blkdiscard /dev/vdb");
-        assertThat(usedMib(file)).isEqualTo(8);
+        assertThat(usedMiB(file)).isEqualTo(8);
     }
 
     @ParameterizedTest
@@ -119,15 +119,15 @@ class RealDataPathTest {
             PairPurpose purpose,
             boolean fastPath,
             boolean preallocate,
-            long filledMib,
-            long zeroedMib)
+            long filledMiB,
+            long zeroedMiB)
             throws Exception {
         startPaired(
                 PairLab.disk("data").withFastPath(fastPath).withPreallocate(preallocate), purpose);
         lab.runInGuest(FILL_COMMAND.formatted("urandom"));
-        assertThat(usedMibOnBothServers()).containsOnly(filledMib);
+        assertThat(usedMiBOnBothServers()).containsOnly(filledMiB);
         lab.runInGuest(FILL_COMMAND.formatted("zero"));
-        assertThat(usedMibOnBothServers()).containsOnly(zeroedMib);
+        assertThat(usedMiBOnBothServers()).containsOnly(zeroedMiB);
     }
 
     @Test
@@ -146,7 +146,7 @@ class RealDataPathTest {
 
         assertThat(PairLab.diskFile(lab.b, "data.raw"))
                 .hasSameBinaryContentAs(PairLab.diskFile(lab.a, "data.raw"));
-        assertThat(usedMibOnBothServers()).containsOnly(8L);
+        assertThat(usedMiBOnBothServers()).containsOnly(8L);
     }
 
     private CompletionStage<Void> switchToMirrorDisks() {

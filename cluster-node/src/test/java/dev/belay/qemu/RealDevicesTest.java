@@ -57,7 +57,7 @@ class RealDevicesTest {
         try (var lab = new PairLab()) {
             var desiredSpec =
                     lab.spec()
-                            .withBoot(PairLab.bootWithArgument(lab.spec(), "belay.shell=10"))
+                            .withKernelBoot(PairLab.bootWithArgument(lab.spec(), "belay.shell=10"))
                             .withGuestOs(GuestOs.WINDOWS)
                             .withHardware(
                                     Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(
@@ -96,12 +96,12 @@ class RealDevicesTest {
     void bootsOnceFromIsoAndThenFromReattachedDisk(
             Firmware firmware, DiskBus bus, @TempDir Path dir) throws Exception {
         try (var lab = new QemuLab(0)) {
-            var root = writeBootableDisk(dir, "root", bus);
-            var data = writeBootableDisk(dir, "data", bus);
+            var rootDisk = writeBootableDisk(dir, "root", bus);
+            var dataDisk = writeBootableDisk(dir, "data", bus);
             var originalSpec =
                     VmSpec.of(new VmName("web"), 256)
                             .withFirmware(firmware)
-                            .withDisks(List.of(data, root))
+                            .withDisks(List.of(dataDisk, rootDisk))
                             .withBootOrder(List.of("root"))
                             .withCdroms(
                                     List.of(
@@ -112,7 +112,7 @@ class RealDevicesTest {
                 disks.add(DiskSpec.UEFI_VARIABLES);
             }
             var specWithoutRoot =
-                    resolveDevices(originalSpec.withDisks(List.of(data)), originalSpec);
+                    resolveDevices(originalSpec.withDisks(List.of(dataDisk)), originalSpec);
             var spec =
                     resolveDevices(
                                     originalSpec.withDisks(disks).withBootOrder(List.of()),

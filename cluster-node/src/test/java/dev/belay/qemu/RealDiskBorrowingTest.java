@@ -128,7 +128,7 @@ class RealDiskBorrowingTest {
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             diskClient.awaitMoreReplies(20);
             var localDaemon = lab.replicaProcess(lab.a, 1, Role.STORAGE);
-            PairLab.signal(localDaemon, "STOP");
+            PairLab.sendSignal(localDaemon, "STOP");
             borrowMirrorDisks();
             diskClient.awaitMoreReplies(20);
             assertUsesOnlyMirrorDisk();

@@ -112,7 +112,7 @@ class RealDiskComparisonTest {
      * Fails the VM over to {@code lab.b}, and then changes a few bytes in the disk copies on {@code
      * lab.a}.
      */
-    private void failOverAndDiverge() throws Exception {
+    private void failOverAndModifyOldCopies() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             assertThat(lab.sync(lab.a, 1, lab.b, 2).getFirst().step())
@@ -139,7 +139,7 @@ class RealDiskComparisonTest {
 
     @Test
     void copiesOnlyDifferencesAfterFailover() throws Exception {
-        failOverAndDiverge();
+        failOverAndModifyOldCopies();
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             diskClient.awaitMoreReplies(10);
             var stepDescription = lab.sync(lab.b, 3, lab.a, 4).getFirst().step();
@@ -148,7 +148,7 @@ class RealDiskComparisonTest {
             awaitResult(lab.a.hypervisor().pairs().awaitSync(lab.replicaId(4), lab.replicaId(3)));
             diskClient.awaitMoreReplies(10);
             assertCopiesIdentical(3);
-            assertThat(lab.qmp(lab.b, 3).bitmaps("leg1L.e3")).isEmpty();
+            assertThat(lab.qmp(lab.b, 3).bitmapNames("leg1L.e3")).isEmpty();
 
             // Check that the copies are also compared when the VM enters lockstep. Delete
             // base.json, or the sync could use tracked changes and skip the comparison.
@@ -167,7 +167,7 @@ class RealDiskComparisonTest {
 
     @Test
     void interruptedComparisonLeavesNoBlockNodesOrBitmaps() throws Exception {
-        failOverAndDiverge();
+        failOverAndModifyOldCopies();
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             diskClient.awaitMoreReplies(10);
             var address = prepareMirror();
@@ -187,8 +187,8 @@ class RealDiskComparisonTest {
             assertThat(qmp.blockNodes().keySet())
                     .filteredOn(blockNode -> !blockNode.startsWith("#"))
                     .containsExactlyInAnyOrder("vd0", "leg0L.e3", "vd1", "leg1L.e3");
-            assertThat(qmp.bitmaps("leg0L.e3")).isEmpty();
-            assertThat(qmp.bitmaps("leg1L.e3")).isEmpty();
+            assertThat(qmp.bitmapNames("leg0L.e3")).isEmpty();
+            assertThat(qmp.bitmapNames("leg1L.e3")).isEmpty();
             diskClient.awaitMoreReplies(10);
 
             parseCopiedKib(lab.sync(lab.b, 3, lab.a, 5).getFirst().step());
@@ -224,13 +224,13 @@ class RealDiskComparisonTest {
     void copiesWholeDiskWhenPeerSendsNoChecksums() throws Exception {
         var files = ReplicaFiles.of(lab.a.settings.runDir(), lab.replicaId(4).vm(), new Epoch(4));
         assertFullCopyAfter(() -> {
-            Files.delete(files.checksumFile(0));
-            Files.delete(files.checksumFile(1));
+            Files.delete(files.checksumExchangeFile(0));
+            Files.delete(files.checksumExchangeFile(1));
         });
     }
 
     private void assertFullCopyAfter(Await.Step fault) throws Exception {
-        failOverAndDiverge();
+        failOverAndModifyOldCopies();
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             diskClient.awaitMoreReplies(10);
             var address = prepareMirror();
@@ -244,7 +244,7 @@ class RealDiskComparisonTest {
             awaitResult(lab.a.hypervisor().pairs().awaitSync(lab.replicaId(4), lab.replicaId(3)));
             diskClient.awaitMoreReplies(10);
             assertCopiesIdentical(3);
-            assertThat(lab.qmp(lab.b, 3).bitmaps("leg1L.e3")).isEmpty();
+            assertThat(lab.qmp(lab.b, 3).bitmapNames("leg1L.e3")).isEmpty();
         }
     }
 }

@@ -92,7 +92,7 @@ class RealGuestTest {
     @Test
     void killsUnresponsiveGuestAfter30SecondsOnServerShutdown() {
         var replicaId = lab.replicaId("web", 1);
-        var specWithoutOs = lab.spec("web", 1, List.of(DISK)).withBoot(Optional.empty());
+        var specWithoutOs = lab.spec("web", 1, List.of(DISK)).withKernelBoot(Optional.empty());
         var replicas = lab.hypervisor().replicas();
         awaitResult(replicas.start(replicaId, specWithoutOs, DiskHistory.NONE));
 
@@ -104,7 +104,7 @@ class RealGuestTest {
     }
 
     @Test
-    void reportsGuestPowerOffMissedWhileNodeProcessWasDown() throws Exception {
+    void reportsPowerOffThatHappenedWhileNodeWasDown() throws Exception {
         var replicaId = startVm();
         lab.awaitEcho(1);
         lab.hypervisor().close();
@@ -201,7 +201,7 @@ class RealGuestTest {
     private void writeInGuest() {
         try {
             for (var i = 0; i < 60; i++) {
-                lab.request(1, 8, "x".repeat(15_000), TIMEOUT);
+                lab.sendToGuest(1, 8, "x".repeat(15_000), TIMEOUT);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

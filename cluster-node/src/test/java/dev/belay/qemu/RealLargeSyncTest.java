@@ -97,15 +97,15 @@ class RealLargeSyncTest {
     @Test
     void longScanForHolesDoesNotCountAsStall() throws Exception {
         startVm();
-        var source = PairLab.diskFile(lab.a, "data.raw");
-        try (var file = new RandomAccessFile(source.toFile(), "rw")) {
+        var sourceFile = PairLab.diskFile(lab.a, "data.raw");
+        try (var file = new RandomAccessFile(sourceFile.toFile(), "rw")) {
             for (long offset = 0; offset < file.length(); offset += 256 << 10) {
                 file.seek(offset);
                 file.write(1);
             }
             file.getFD().sync();
         }
-        var daemon = lab.replicaProcess(lab.a, 1, ReplicaFiles.Role.STORAGE);
+        var storageDaemon = lab.replicaProcess(lab.a, 1, ReplicaFiles.Role.STORAGE);
         var address =
                 awaitResult(
                         lab.b
@@ -130,7 +130,7 @@ class RealLargeSyncTest {
                                 address,
                                 (_, percent) -> {
                                     if (percent == 0) {
-                                        PairLab.signal(daemon, "STOP");
+                                        PairLab.sendSignal(storageDaemon, "STOP");
                                     }
                                 });
         try {
@@ -138,11 +138,11 @@ class RealLargeSyncTest {
                     .during(STALL_TIMEOUT.plusSeconds(1))
                     .until(this::isScanningForHoles);
         } finally {
-            PairLab.signal(daemon, "CONT");
+            PairLab.sendSignal(storageDaemon, "CONT");
         }
 
         awaitResult(sync);
-        assertThat(Files.mismatch(source, PairLab.diskFile(lab.b, "data.raw"))).isNegative();
+        assertThat(Files.mismatch(sourceFile, PairLab.diskFile(lab.b, "data.raw"))).isNegative();
     }
 
     private boolean isScanningForHoles() {

@@ -39,7 +39,7 @@ class RealLoadTest {
             var inspector = lab.hypervisor().inspector();
 
             inspector.sampleLoad();
-            lab.request(3, 8, "x".repeat(200), Duration.ofMinutes(1));
+            lab.sendToGuest(3, 8, "x".repeat(200), Duration.ofMinutes(1));
             inspector.sampleLoad();
 
             var vmAndServerSamples = inspector.loadHistory().latestSamples();

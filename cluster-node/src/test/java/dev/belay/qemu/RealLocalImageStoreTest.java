@@ -180,12 +180,12 @@ class RealLocalImageStoreTest {
     @Test
     void canceledImportLeavesNoFiles() throws IOException {
         var file = createImageFile("raw");
-        var programs = Files.createDirectory(dir.resolve("programs"));
+        var programDir = Files.createDirectory(dir.resolve("programs"));
         TestProgram.writeScript(
-                programs.resolve(settings.qemuImg().getFileName()),
+                programDir.resolve(settings.qemuImg().getFileName()),
                 "#!/bin/sh\n[ \"$1\" != convert ] || { printf '(5.00/100%%%%)\\r'; exec sleep 1000; }\nexec '%s' \"$@\"\n"
                         .formatted(settings.qemuImg()));
-        imageStore = new LocalImageStore(settings.withProgramsIn(programs), new BulkQueue());
+        imageStore = new LocalImageStore(settings.withProgramsIn(programDir), new BulkQueue());
         var channel = startImport(file, _ -> Optional.empty());
         assertThat(channel.read()).isNotEmpty();
         Awaitility.await().atMost(TIMEOUT).until(() -> !storedFileNames().isEmpty());

@@ -221,7 +221,7 @@ class RealMigrationTest {
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             diskClient.awaitMoreReplies(20);
             var address = awaitResult(prepareTarget(2));
-            var target = lab.qemuProcess(lab.b, 2);
+            var targetQemu = lab.qemuProcess(lab.b, 2);
             assertThatThrownBy(() ->
                             awaitResult(
                                     lab.a
@@ -231,7 +231,7 @@ class RealMigrationTest {
                                                     lab.replicaId(1),
                                                     lab.replicaId(2),
                                                     address,
-                                                    (_, _) -> target.destroyForcibly())))
+                                                    (_, _) -> targetQemu.destroyForcibly())))
                     .isInstanceOfSatisfying(
                             HypervisorException.class,
                             e -> {

@@ -73,9 +73,9 @@ class RealMirrorTest {
 
     /** Syncs a mirror and returns whether the sync was incremental. */
     private boolean syncMirror(
-            QemuLab primary, int primaryEpoch, QemuLab mirrorServer, int mirrorEpoch) {
+            QemuLab primaryServer, int primaryEpoch, QemuLab mirrorServer, int mirrorEpoch) {
         var startNanos = System.nanoTime();
-        var timings = lab.sync(primary, primaryEpoch, mirrorServer, mirrorEpoch);
+        var timings = lab.sync(primaryServer, primaryEpoch, mirrorServer, mirrorEpoch);
         awaitResult(
                 mirrorServer
                         .hypervisor()
@@ -85,8 +85,8 @@ class RealMirrorTest {
         // "leg0L" is the block node of the first disk's local copy. No bitmap may remain on it,
         // because a bitmap there would not record the mirrored writes.
         assertThat(
-                        lab.qmp(primary, primaryEpoch)
-                                .bitmaps("leg0L." + lab.replicaId(primaryEpoch).epoch()))
+                        lab.qmp(primaryServer, primaryEpoch)
+                                .bitmapNames("leg0L." + lab.replicaId(primaryEpoch).epoch()))
                 .isEmpty();
         return timings.getFirst().step().contains("KiB that had changed");
     }
@@ -96,7 +96,7 @@ class RealMirrorTest {
      * bitmaps.
      */
     private long dirtyBytes(String blockNode) {
-        return Collections.max(lab.qmp(lab.a, 1).dirtyBytes(blockNode).values());
+        return Collections.max(lab.qmp(lab.a, 1).dirtyBytesByBitmap(blockNode).values());
     }
 
     private static void printElapsed(String label, long startNanos) {
@@ -171,7 +171,7 @@ class RealMirrorTest {
             // open.
             lostAtNanos = System.nanoTime();
             var mirrorDaemon = lab.replicaProcess(lab.b, 3, Role.STORAGE);
-            PairLab.signal(mirrorDaemon, "STOP");
+            PairLab.sendSignal(mirrorDaemon, "STOP");
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             continueWithoutMirror(3, lostAtNanos);
             mirrorDaemon.destroyForcibly();
@@ -245,7 +245,7 @@ class RealMirrorTest {
 
     /** Every sync attempt fails, because the disk cannot be copied completely. */
     @Test
-    void unreadableSectorFailsSyncButGuestContinues() throws Exception {
+    void syncFailsOnUnreadableSectorButGuestContinues() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             diskClient.awaitMoreReplies(5);
@@ -265,7 +265,7 @@ class RealMirrorTest {
     @Test
     void standaloneGuestReceivesReadError() throws Exception {
         var spec = lab.spec();
-        lab.useSpec(spec.withBoot(Optional.empty()));
+        lab.useSpec(spec.withKernelBoot(Optional.empty()));
         awaitResult(
                 lab.a
                         .hypervisor()
@@ -465,8 +465,8 @@ class RealMirrorTest {
                 diskClient.awaitMoreReplies(10);
                 var epoch = lab.replicaId(secondaryEpoch).epoch();
                 lab.qmp(lab.a, 1).run("stop");
-                var dirtyInLockstep = dirtyBytes(PairQemuArguments.quorumNodeName(0, epoch));
-                assertThat(dirtyInLockstep).isPositive();
+                var dirtyBytesInLockstep = dirtyBytes(PairQemuArguments.quorumNodeName(0, epoch));
+                assertThat(dirtyBytesInLockstep).isPositive();
                 lab.qemuProcess(lab.b, secondaryEpoch).destroyForcibly();
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
                 awaitResult(
@@ -476,7 +476,7 @@ class RealMirrorTest {
                                 .goSolo(lab.replicaId(1), lab.replicaId(secondaryEpoch)));
                 assertThat(dirtyBytes("leg0L.e1"))
                         .as("dirty bytes tracked during and after lockstep")
-                        .isGreaterThanOrEqualTo(dirtyInLockstep);
+                        .isGreaterThanOrEqualTo(dirtyBytesInLockstep);
                 diskClient.awaitMoreReplies(10);
             }
             lab.useSpec(lab.spec().withLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);

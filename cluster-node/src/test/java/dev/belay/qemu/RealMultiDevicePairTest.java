@@ -60,7 +60,7 @@ class RealMultiDevicePairTest {
         var nic = spec.nics().getFirst();
         return spec.withCpus(2)
                 .withGuestAgent(true)
-                .withBoot(
+                .withKernelBoot(
                         PairLab.bootWithArgument(
                                 spec,
                                 "belay.disk=/dev/vdb belay.ip1="
@@ -78,7 +78,7 @@ class RealMultiDevicePairTest {
     @Test
     void guestSurvivesFailoverInBothDirections() throws Exception {
         lab.start(lab.a, 1);
-        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+        try (var echoClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var secondNicClient = new SequenceCheckingClient(secondNicAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             secondNicClient.awaitMoreReplies(1);
@@ -92,16 +92,16 @@ class RealMultiDevicePairTest {
                                     .path("x-checkpoint-delay")
                                     .asInt())
                     .isLessThanOrEqualTo(LATENCY_BUDGET_MILLIS);
-            awaitReplies(memoryClient, secondNicClient, diskClient);
+            awaitReplies(echoClient, secondNicClient, diskClient);
             lab.qemuProcess(lab.a, 1).destroyForcibly();
             takeOver(lab.b, 2, 1);
-            awaitReplies(memoryClient, secondNicClient, diskClient);
+            awaitReplies(echoClient, secondNicClient, diskClient);
             awaitCorrectClock();
             lab.sync(lab.b, 2, lab.a, 3);
-            awaitReplies(memoryClient, secondNicClient, diskClient);
+            awaitReplies(echoClient, secondNicClient, diskClient);
             lab.qemuProcess(lab.b, 2).destroyForcibly();
             takeOver(lab.a, 3, 2);
-            awaitReplies(memoryClient, secondNicClient, diskClient);
+            awaitReplies(echoClient, secondNicClient, diskClient);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedLines = lab.storedLineCount();
             // The count is inexact because the client keeps writing.

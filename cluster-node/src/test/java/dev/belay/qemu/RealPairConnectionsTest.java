@@ -129,7 +129,7 @@ class RealPairConnectionsTest {
      * the next checkpoint.
      */
     @Test
-    void connectionOpenedAcrossCheckpointSurvivesOnceGuestReplied() throws Exception {
+    void connectionOpenedAcrossCheckpointSurvivesIfGuestHasReplied() throws Exception {
         lab.start(primary, primaryEpoch);
         establishLockstep();
         suspendPeriodicCheckpoints();
@@ -168,8 +168,8 @@ class RealPairConnectionsTest {
     }
 
     private static VmSpec withoutForcedSynCookies(VmSpec spec) {
-        var boot = spec.boot().orElseThrow();
-        return spec.withBoot(
+        var boot = spec.kernelBoot().orElseThrow();
+        return spec.withKernelBoot(
                 Optional.of(
                         new KernelBoot(
                                 boot.kernel(),

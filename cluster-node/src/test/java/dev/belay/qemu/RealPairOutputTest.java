@@ -109,9 +109,9 @@ class RealPairOutputTest {
 
     /** Asserts that the guest receives IPv6 packets but its replies are dropped. */
     private void assertIpv6Blocked(QemuLab server) {
-        var initialCount = droppedPackets(server);
+        var initialCount = droppedIpv6PacketCount(server);
         assertThat(lab.isReachableOverIpv6(NO_REPLY_TIMEOUT)).isFalse();
-        await().atMost(TIMEOUT).until(() -> droppedPackets(server) > initialCount);
+        await().atMost(TIMEOUT).until(() -> droppedIpv6PacketCount(server) > initialCount);
         assertThat(lab.isReachableOverIpv4(TIMEOUT)).isTrue();
     }
 
@@ -135,7 +135,7 @@ class RealPairOutputTest {
     }
 
     /** Reads the counter of the rule that drops IPv6, which matches on the EtherType. */
-    private static long droppedPackets(QemuLab server) {
+    private static long droppedIpv6PacketCount(QemuLab server) {
         return filterRules(server)
                 .lines()
                 .filter(line -> line.contains("ether type != "))

@@ -109,7 +109,7 @@ class RealPairTest {
                 .hasSize(1);
     }
 
-    private static int hugePagesMib(ProcessHandle process) throws IOException {
+    private static int hugePagesMiB(ProcessHandle process) throws IOException {
         return Files.readAllLines(Path.of("/proc/" + process.pid() + "/smaps_rollup")).stream()
                 .filter(line -> line.startsWith("AnonHugePages:"))
                 .mapToInt(line -> Integer.parseInt(line.replaceAll("\\D", "")) / 1024)
@@ -140,7 +140,7 @@ class RealPairTest {
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() ->
-                            hugePagesMib(lab.qemuProcess(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
+                            hugePagesMiB(lab.qemuProcess(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
 
             startNanos = System.nanoTime();
             lab.qemuProcess(lab.a, 1).destroyForcibly();
@@ -201,7 +201,7 @@ class RealPairTest {
                             + " "
                             + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
-            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
+            PairLab.sendSignal(lab.qemuProcess(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
             printTiming("primary paused -> Hung", startNanos);
             timings =
@@ -446,8 +446,8 @@ class RealPairTest {
     void bothDisksKeepWritesWhenBothReplicasDie() throws Exception {
         long acknowledgedWrites;
         try (var diskClient = startWritingInLockstep()) {
-            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
-            PairLab.signal(lab.qemuProcess(lab.a, 1), "STOP");
+            PairLab.sendSignal(lab.qemuProcess(lab.b, 2), "STOP");
+            PairLab.sendSignal(lab.qemuProcess(lab.a, 1), "STOP");
             acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemuProcess(lab.b, 2).destroyForcibly();
             lab.qemuProcess(lab.a, 1).destroyForcibly();
@@ -541,8 +541,8 @@ class RealPairTest {
      * method first waits until the daemon is idle. Otherwise QEMU would block on pending I/O and
      * not detect the loss of the primary.
      */
-    private ProcessHandle killPrimaryWithStalledSecondaryDisk() throws Exception {
-        PairLab.signal(lab.qemuProcess(lab.a, 1), "STOP");
+    private ProcessHandle stallSecondaryDiskAndKillPrimary() throws Exception {
+        PairLab.sendSignal(lab.qemuProcess(lab.a, 1), "STOP");
         var storageDaemon = lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE);
         var ioStatsFile = Path.of("/proc/" + storageDaemon.pid() + "/io");
         var previousStats = new AtomicReference<>("");
@@ -553,7 +553,7 @@ class RealPairTest {
                     var currentStats = Files.readString(ioStatsFile);
                     return previousStats.getAndSet(currentStats).equals(currentStats);
                 });
-        PairLab.signal(storageDaemon, "STOP");
+        PairLab.sendSignal(storageDaemon, "STOP");
         lab.qemuProcess(lab.a, 1).destroyForcibly();
         return storageDaemon;
     }
@@ -568,7 +568,7 @@ class RealPairTest {
         long acknowledgedWrites;
         try (var diskClient = startWritingInLockstep()) {
             // The stalled disk keeps the secondary from merging its overlays.
-            killPrimaryWithStalledSecondaryDisk();
+            stallSecondaryDiskAndKillPrimary();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             Awaitility.await()
                     .atMost(TIMEOUT)
@@ -608,7 +608,7 @@ class RealPairTest {
                                     ? "goSolo completed"
                                     : "goSolo still running"));
             assertThat(markerExists).isFalse();
-            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
+            PairLab.sendSignal(lab.qemuProcess(lab.b, 2), "STOP");
             acknowledgedWrites = diskClient.lastSequenceNumber();
             lab.qemuProcess(lab.b, 2).destroyForcibly();
         }
@@ -626,7 +626,7 @@ class RealPairTest {
     @Test
     void diskStallDelaysTakeoverWithoutDataLoss() throws Exception {
         try (var diskClient = startWritingInLockstep()) {
-            var storageDaemon = killPrimaryWithStalledSecondaryDisk();
+            var storageDaemon = stallSecondaryDiskAndKillPrimary();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             var repliesBefore = diskClient.replyCount();
             var takeover =
@@ -644,7 +644,7 @@ class RealPairTest {
             assertThat(niceValue(storageDaemon))
                     .as("the storage daemon's priority is raised too")
                     .isNegative();
-            PairLab.signal(storageDaemon, "CONT");
+            PairLab.sendSignal(storageDaemon, "CONT");
             printTiming("takeover on a disk that stalled for 3 s", awaitResult(takeover));
             diskClient.awaitMoreReplies(10);
             assertStandalone(lab.b, 2);
@@ -707,7 +707,7 @@ class RealPairTest {
         try (var diskClient = startWritingInLockstep()) {
             assertThat(blockNodesThatIgnoreFlushes())
                     .containsExactlyInAnyOrder("active0-file", "hidden0-file");
-            PairLab.signal(lab.qemuProcess(lab.a, 1), "STOP");
+            PairLab.sendSignal(lab.qemuProcess(lab.a, 1), "STOP");
             lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
             lab.qemuProcess(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.DiskFailed.class);
@@ -852,7 +852,7 @@ class RealPairTest {
             diskClient.awaitMoreReplies(10);
             awaitSecondaryInLockstep();
             var startNanos = System.nanoTime();
-            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
+            PairLab.sendSignal(lab.qemuProcess(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
             printTiming("secondary paused -> Hung", startNanos);
             var timings =

@@ -140,7 +140,7 @@ class RealPowerCutTest {
             resyncPeer();
             assertThat(areCopiesIdentical()).as("after cut %d", cut).isTrue();
         }
-        awaitEmptyBitmaps();
+        pauseWritersAndAwaitEmptyBitmaps();
     }
 
     @ParameterizedTest
@@ -213,7 +213,7 @@ class RealPowerCutTest {
             assertThat(++powerCuts).as("cuts until the copies differ").isLessThan(30);
             powerCycle(peer(), peerEpoch);
             var qmp = lab.qmp(primary, primaryEpoch);
-            qmp.bitmaps(mirroringBlockNode())
+            qmp.bitmapNames(mirroringBlockNode())
                     .forEach(name ->
                             qmp.run(
                                     "block-dirty-bitmap-clear",
@@ -235,7 +235,7 @@ class RealPowerCutTest {
                 "block-dirty-bitmap-remove",
                 QmpClient.arguments().put("node", mirroringBlockNode()).put("name", "recent1"));
         await().atMost(Duration.ofMinutes(1))
-                .until(() -> qmp.bitmaps(mirroringBlockNode()).size() == 2);
+                .until(() -> qmp.bitmapNames(mirroringBlockNode()).size() == 2);
         powerCycle(peer(), peerEpoch);
         resyncPeer();
         assertThat(areCopiesIdentical()).isTrue();
@@ -248,13 +248,13 @@ class RealPowerCutTest {
         lab.establishPair(primary, primaryEpoch, peer(), peerEpoch);
         removeFlushCounter();
         lab.startWriters(DATA_MIB * 256 / 8);
-        awaitEmptyBitmaps();
+        pauseWritersAndAwaitEmptyBitmaps();
     }
 
     @Test
     void keepsBitmapsDirtyWhenFlushCounterDisappears() throws Exception {
         startPair(PairPurpose.MIRROR, false);
-        awaitEmptyBitmaps();
+        pauseWritersAndAwaitEmptyBitmaps();
         removeFlushCounter();
 
         lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=4k count=1 oflag=direct");
@@ -262,7 +262,7 @@ class RealPowerCutTest {
         await().during(Duration.ofSeconds(2))
                 .until(() ->
                         !lab.qmp(primary, primaryEpoch)
-                                .dirtyBytes(mirroringBlockNode())
+                                .dirtyBytesByBitmap(mirroringBlockNode())
                                 .containsValue(0L));
     }
 
@@ -273,7 +273,7 @@ class RealPowerCutTest {
                         QmpClient.arguments().put("id", "flushes").put("mode", "hard"));
     }
 
-    private void awaitEmptyBitmaps() {
+    private void pauseWritersAndAwaitEmptyBitmaps() {
         lab.awaitWrites(primary, primaryEpoch, 100);
         await("bitmaps are empty once the disk is idle")
                 .atMost(Duration.ofMinutes(1))
@@ -281,7 +281,7 @@ class RealPowerCutTest {
                     lab.runInGuest("killall -STOP dd");
                     assertThat(
                                     lab.qmp(primary, primaryEpoch)
-                                            .dirtyBytes(mirroringBlockNode())
+                                            .dirtyBytesByBitmap(mirroringBlockNode())
                                             .values())
                             .containsExactly(0L, 0L);
                 });

@@ -311,7 +311,7 @@ class RealQemuTest {
         lab.stopRenewingLease();
         Thread.sleep(SHORT_LEASE.toMillis() + 300);
         assertThat(qemu("web", 1).isAlive()).isTrue();
-        assertThatThrownBy(() -> lab.request(1, 7, "hello", Duration.ofSeconds(2)))
+        assertThatThrownBy(() -> lab.sendToGuest(1, 7, "hello", Duration.ofSeconds(2)))
                 .isInstanceOf(IOException.class);
         // A reply after the renewal shows that the guest stayed alive while the packet filter
         // blocked its output.

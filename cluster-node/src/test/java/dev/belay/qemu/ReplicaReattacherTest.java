@@ -59,10 +59,10 @@ class ReplicaReattacherTest {
 
     @Test
     void reportsReplicaAsRunningUntilItsCleanupSucceeds() throws Exception {
-        var manifest =
+        var manifestFile =
                 ReplicaFiles.of(settings().runDir(), new VmName("bad"), new Epoch(1)).manifest();
         simulateInterruptedStart("bad", List.of());
-        var cleanupObstacle = Files.createDirectory(Path.of(manifest + ".tmp"));
+        var cleanupObstacle = Files.createDirectory(Path.of(manifestFile + ".tmp"));
         simulateInterruptedStart("good", List.of());
         var events = new LinkedBlockingQueue<ReplicaEvent>();
         try (var hypervisor = new QemuHypervisor(settings())) {

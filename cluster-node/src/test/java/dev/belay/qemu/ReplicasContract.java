@@ -49,7 +49,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
             var contract = new ReplicasContract(lab, createSpec(lab, args[0]), leaseDuration);
             contract.repeatedStartIsIgnored();
             contract.restartedNodeReattaches();
-            contract.newerEpochTerminatesOlderEpoch();
+            contract.newEpochTerminatesOldReplica();
             contract.guestStopsAtLeaseExpiryEvenIfNodeIsDown();
             contract.startFailsWithoutLease();
             contract.stopCancelsStartInProgress();
@@ -75,7 +75,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
         if (hypervisorType.equals("own")) {
             return baseSpec;
         }
-        var kernelBoot = baseSpec.boot().orElseThrow();
+        var kernelBoot = baseSpec.kernelBoot().orElseThrow();
         boolean isXen = hypervisorType.equals("xen");
         var xenDir = System.getenv("BELAY_XEN");
         var device = isXen ? "xvda" : "vda";
@@ -128,11 +128,11 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
         assertThat(lab.events).isEmpty();
     }
 
-    private void newerEpochTerminatesOlderEpoch() throws Exception {
+    private void newEpochTerminatesOldReplica() throws Exception {
         var bootId = lab.bootId(0);
         startAndAppendLine(2, "2");
         assertThat(lab.bootId(0)).isNotEqualTo(bootId);
-        assertExitedOnce(1);
+        assertEpochExitedOnce(1);
     }
 
     private void guestStopsAtLeaseExpiryEvenIfNodeIsDown() throws Exception {
@@ -142,7 +142,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
         assertThat(Await.until(TIMEOUT, 20, () -> System.nanoTime() > deadline)).isTrue();
         var disk = lab.dir.resolve("data.raw");
         var lastModified = Files.getLastModifiedTime(disk);
-        assertThatThrownBy(() -> lab.request(0, 8, "too late", Duration.ofSeconds(5)))
+        assertThatThrownBy(() -> lab.sendToGuest(0, 8, "too late", Duration.ofSeconds(5)))
                 .isInstanceOf(IOException.class);
         assertThat(Files.getLastModifiedTime(disk)).isEqualTo(lastModified);
         assertThat(ReplicaCleaner.findProcessesUsing(lab.settings.runDir())).isEmpty();
@@ -176,7 +176,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
                 .isTrue();
         awaitResult(replicas().stop(spec.name(), new Epoch(4), StopMode.KILL));
         if (awaitResult(startFuture.handle((_, failure) -> failure == null))) {
-            assertExitedOnce(4);
+            assertEpochExitedOnce(4);
         }
         assertThat(lab.events).isEmpty();
         assertNothingRuns();
@@ -186,13 +186,13 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
         startAndAppendLine(5, "3");
         assertThat(awaitResult(replicas().stop(spec.name(), new Epoch(5), StopMode.SHUTDOWN)))
                 .isEmpty();
-        assertThat(assertExitedOnce(5).detail()).contains("powered off");
+        assertThat(assertEpochExitedOnce(5).detail()).contains("powered off");
     }
 
     private void killAllRemovesRuntimeStateButKeepsDisk() throws Exception {
         awaitResult(start(6));
         awaitResult(replicas().killAll());
-        assertExitedOnce(6);
+        assertEpochExitedOnce(6);
         assertNothingRuns();
         assertThat(ReplicaFiles.listAll(lab.settings.runDir())).isEmpty();
         assertThat(lab.dir.resolve("data.raw")).exists();
@@ -218,7 +218,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
                 .isTrue();
     }
 
-    private ReplicaEvent.Exited assertExitedOnce(int epoch) throws InterruptedException {
+    private ReplicaEvent.Exited assertEpochExitedOnce(int epoch) throws InterruptedException {
         var event = lab.nextEvent(TIMEOUT);
         assertThat(event.replicaId()).isEqualTo(lab.replicaId("web", epoch));
         assertThat(lab.events).isEmpty();
@@ -232,7 +232,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
     private void startAndAppendLine(int epoch, String expectedLineCount) throws Exception {
         awaitResult(start(epoch));
         lab.awaitEcho(0);
-        assertThat(lab.request(0, 8, "line", TIMEOUT)).isEqualTo(expectedLineCount);
+        assertThat(lab.sendToGuest(0, 8, "line", TIMEOUT)).isEqualTo(expectedLineCount);
     }
 
     private CompletionStage<ReplicaStatus> start(int epoch) {

@@ -43,12 +43,12 @@ final class SequenceCheckingClient implements AutoCloseable {
                                 socket.getInputStream(), StandardCharsets.US_ASCII))) {
             while (!closing) {
                 var request = "line-" + replyCount;
-                var sentNanos = System.nanoTime();
+                var sentAtNanos = System.nanoTime();
                 socket.getOutputStream()
                         .write((request + "\n").getBytes(StandardCharsets.US_ASCII));
                 var reply = reader.readLine();
                 maxLatencyMillis =
-                        Math.max(maxLatencyMillis, (System.nanoTime() - sentNanos) / 1_000_000);
+                        Math.max(maxLatencyMillis, (System.nanoTime() - sentAtNanos) / 1_000_000);
                 if (reply == null) {
                     throw new IOException("the guest closed the connection");
                 }

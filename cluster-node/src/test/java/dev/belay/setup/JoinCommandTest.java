@@ -276,7 +276,7 @@ class JoinCommandTest {
     void joinPortReturns404ForOtherRequests() throws Exception {
         try (var client =
                 HttpClient.newBuilder()
-                        .sslContext(ClientTls.pinnedToIfPresent(Optional.empty()))
+                        .sslContext(ClientTls.pinnedOrTrustingAll(Optional.empty()))
                         .build()) {
             for (var path : new String[] {"/", "/api/v1/servers", "/join"}) {
                 var response =

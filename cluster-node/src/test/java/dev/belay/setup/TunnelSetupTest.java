@@ -11,20 +11,20 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class TunnelSetupTest {
-    private static WireGuard probeWithFailingProgram(String failingProgram, String output) {
+    private static WireGuard probeWithFailingTool(String failingTool, String output) {
         return TunnelSetup.requireConclusive(
                 WireGuard.detect(
                         (_, command) ->
                                 new SystemTools.Result(
-                                        !command.getFirst().equals(failingProgram), output),
+                                        !command.getFirst().equals(failingTool), output),
                         "wireguard-go"));
     }
 
     @Test
     void doesNotTreatInconclusiveProbeAsMissingWireGuard() {
-        for (var program : List.of("wg", "ip")) {
+        for (var tool : List.of("wg", "ip")) {
             for (var output : List.of("took longer than 30000 ms", "Cannot allocate memory", "")) {
-                assertThatThrownBy(() -> probeWithFailingProgram(program, output))
+                assertThatThrownBy(() -> probeWithFailingTool(tool, output))
                         .hasMessageContaining("modprobe wireguard");
             }
         }
@@ -33,7 +33,7 @@ class TunnelSetupTest {
     @Test
     void suggestsMissingContainerOption() {
         var withoutCapability =
-                probeWithFailingProgram("ip", "RTNETLINK answers: Operation not permitted");
+                probeWithFailingTool("ip", "RTNETLINK answers: Operation not permitted");
         var withoutTun =
                 WireGuard.detect(
                         (_, command) ->
@@ -49,12 +49,12 @@ class TunnelSetupTest {
     /** PROGRAM is the userspace implementation. */
     @Test
     void selectsWireGuardImplementationFromProbeOutput() {
-        assertThat(probeWithFailingProgram("ip", "Error: Unknown device type.").implementation())
-                .isEqualTo(WireGuard.Implementation.PROGRAM);
-        assertThat(probeWithFailingProgram("ip", "RTNETLINK answers: File exists").implementation())
+        assertThat(probeWithFailingTool("ip", "Error: Unknown device type.").implementation())
+                .isEqualTo(WireGuard.Implementation.USERSPACE);
+        assertThat(probeWithFailingTool("ip", "RTNETLINK answers: File exists").implementation())
                 .isEqualTo(WireGuard.Implementation.KERNEL);
         assertThat(
-                        probeWithFailingProgram(
+                        probeWithFailingTool(
                                         "wg",
                                         Tool.run(Duration.ofMinutes(1), List.of("no-such-program"))
                                                 .output())

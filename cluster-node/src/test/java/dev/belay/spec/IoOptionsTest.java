@@ -23,17 +23,17 @@ class IoOptionsTest {
                                 .replace('\'', '"')));
     }
 
-    private static VmSpec mirroredDiskSpec(String diskFields, String nicFields) throws IOException {
+    private static VmSpec specWithMirroredDisk(String diskFields, String nicFields) throws IOException {
         return ((SpecParser.Parsed) parse("'kind': 'mirrored'" + diskFields, nicFields)).spec();
     }
 
     @Test
     void serializesOptionsOnlyWhenSet() throws IOException {
-        assertThat(SpecFields.toJson(mirroredDiskSpec("", "")).toString())
+        assertThat(SpecFields.toJson(specWithMirroredDisk("", "")).toString())
                 .doesNotContain("fastPath", "preallocate", "vhost");
         assertThat(
                         SpecFields.toJson(
-                                        mirroredDiskSpec(
+                                        specWithMirroredDisk(
                                                 ", 'fastPath': true, 'preallocate': true",
                                                 ", 'vhost': true"))
                                 .toString())
@@ -50,9 +50,9 @@ class IoOptionsTest {
                 .contains("not allowed for an ephemeral disk", "requires model: virtio");
         Map.of(
                         "fastPath",
-                        mirroredDiskSpec(", 'fastPath': true", ""),
+                        specWithMirroredDisk(", 'fastPath': true", ""),
                         "vhost",
-                        mirroredDiskSpec("", ", 'vhost': true"))
+                        specWithMirroredDisk("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
                     assertThat(VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.COMPONENT)))
                             .isEmpty();

@@ -214,7 +214,7 @@ class SpecInputFormatsTest {
     @Test
     void suggestsEquivalentsForFieldNamesOfOtherProducts() {
         var errors =
-                parseErrors(
+                fieldErrorsOf(
                         """
                         name: web
                         vcpus: 2
@@ -233,9 +233,9 @@ class SpecInputFormatsTest {
     }
 
     @Test
-    void listsValidFieldsOncePerObjectKind() {
+    void unknownFieldErrorsDoNotRepeatListOfValidFields() {
         var errors =
-                parseErrors(
+                fieldErrorsOf(
                         YAML
                                 + """
                                   - {bridge: br1, colour: red, shape: round}
@@ -283,7 +283,7 @@ class SpecInputFormatsTest {
                         SpecParser.parse(
                                 "[" + JSON + "," + JSON.replace("web", "db") + "]", Syntax.JSON))
                 .isEqualTo(expected);
-        assertThat(parseErrors(YAML + "---\n" + YAML + "---\n" + secondYaml.replace("1000", "1")))
+        assertThat(fieldErrorsOf(YAML + "---\n" + YAML + "---\n" + secondYaml.replace("1000", "1")))
                 .extracting(FieldError::field)
                 .containsExactly("web.name", "db.memoryMiB");
     }
@@ -294,7 +294,7 @@ class SpecInputFormatsTest {
         return ((Parsed) result).spec();
     }
 
-    private static List<FieldError> parseErrors(String text) {
+    private static List<FieldError> fieldErrorsOf(String text) {
         var result = SpecParser.parse(text, Syntax.YAML);
         assertThat(result).isInstanceOf(InvalidFields.class);
         return ((InvalidFields) result).errors();

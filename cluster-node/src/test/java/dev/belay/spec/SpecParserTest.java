@@ -57,7 +57,7 @@ class SpecParserTest {
                 .isEqualTo(
                         VmSpec.of(new VmName("web"), 512)
                                 .withCpus(2)
-                                .withBoot(
+                                .withKernelBoot(
                                         Optional.of(
                                                 new KernelBoot(
                                                         "/boot/vmlinuz",
@@ -150,7 +150,7 @@ class SpecParserTest {
                                 List.of("ssh-ed25519 AAAA me@here"),
                                 Optional.of("#cloud-config\npackages: [nginx]"),
                                 Optional.empty()));
-        assertThat(parseErrors(yaml + "    #" + "é".repeat(8 * 1024)).getFirst().reason())
+        assertThat(errorsIn(yaml + "    #" + "é".repeat(8 * 1024)).getFirst().reason())
                 .contains("16384 bytes");
     }
 
@@ -176,7 +176,7 @@ class SpecParserTest {
     @Test
     void reportsAllErrorsAtOnce() {
         assertThat(
-                        parseErrors(
+                        errorsIn(
                                 "{name: Web, memoryMiB: 0, cpus: many, disks: [{kind: floppy}], colour: red}"))
                 .extracting(FieldError::field)
                 .containsExactly(
@@ -271,7 +271,7 @@ class SpecParserTest {
                 "nics: [{bridge: br0, ip: 10.0.0.1}] | nics[0].ip | use address: 10.0.0.1",
                 "nics: [{bridge: br0, speed: 1}] | nics[0].speed | unknown field; valid fields: bridge, mac, address",
             })
-    void errorIncludesFieldAndAllowedValues(String line, String field, String expectedReason) {
+    void reportsFieldAndReasonForInvalidLine(String line, String field, String expectedReason) {
         var otherLines =
                 "name: web\nmemoryMiB: 128\nkernel: /k\ninitrd: /i\n"
                         .lines()
@@ -279,7 +279,7 @@ class SpecParserTest {
                                 !validLine.startsWith(line.substring(0, line.indexOf(':') + 1)))
                         .toList();
 
-        var errors = parseErrors(String.join("\n", otherLines) + "\n" + line + "\n");
+        var errors = errorsIn(String.join("\n", otherLines) + "\n" + line + "\n");
 
         assertThat(errors).hasSize(1);
         assertThat(errors.getFirst().field()).isEqualTo(field);
@@ -295,13 +295,13 @@ class SpecParserTest {
         var serialized = SpecFields.toJson(spec);
         assertThat(parseValid(serialized.toString())).isEqualTo(spec);
         assertThat(
-                        parseErrors(
+                        errorsIn(
                                 template.formatted(
                                         "{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
                 .extracting(FieldError::field)
                 .containsExactly("disks[0].name");
         assertThat(
-                        parseErrors(
+                        errorsIn(
                                 template.formatted(
                                         "{name: uefi-variables, kind: mirrored, bus: flash, sizeMiB: 8}")))
                 .extracting(FieldError::field)
@@ -310,9 +310,9 @@ class SpecParserTest {
 
     @Test
     void rejectsVmWithoutBootSource() {
-        assertThat(parseErrors("{name: web, memoryMiB: 128}").getFirst().field())
+        assertThat(errorsIn("{name: web, memoryMiB: 128}").getFirst().field())
                 .isEqualTo("disks");
-        assertThat(parseErrors("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
+        assertThat(errorsIn("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
                 .isEqualTo("disks");
     }
 
@@ -338,7 +338,7 @@ class SpecParserTest {
         return ((Parsed) result).spec();
     }
 
-    private static List<FieldError> parseErrors(String yaml) {
+    private static List<FieldError> errorsIn(String yaml) {
         var result = SpecParser.parse(yaml, Syntax.YAML);
         assertThat(result).isInstanceOf(InvalidFields.class);
         return ((InvalidFields) result).errors();

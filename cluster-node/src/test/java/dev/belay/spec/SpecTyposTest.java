@@ -63,7 +63,7 @@ class SpecTyposTest {
                         Parsed.class,
                         parsed -> {
                             assertThat(parsed.spec().name().value()).isEqualTo("web");
-                            assertThat(parsed.spec().boot())
+                            assertThat(parsed.spec().kernelBoot())
                                     .contains(new KernelBoot("/k", "/i", "console=ttyS0 quiet"));
                         });
         assertThat(errorText(BASE_SPEC + "kernel: /k\ninitrd: /i\ncommandLine: |\n  a\n  b\n"))
@@ -82,8 +82,8 @@ class SpecTyposTest {
                 "placement: alpha | use placement: {only: [alpha]}",
                 "nics: [br0] | use nics: [{bridge: br0}]",
             })
-    void suggestsCorrectionsForTopLevelFields(String extraLines, String hint) {
-        assertThat(errorText(BASE_SPEC + DISKS + extraLines.replace(';', '\n'))).contains(hint);
+    void suggestsCorrectionsForTopLevelFields(String extraLines, String expectedHint) {
+        assertThat(errorText(BASE_SPEC + DISKS + extraLines.replace(';', '\n'))).contains(expectedHint);
     }
 
     @ParameterizedTest
@@ -96,11 +96,11 @@ class SpecTyposTest {
                 "file: /srv/web.qcow2 | use image: /srv/web.qcow2",
                 "size: 67108864 | use sizeMiB: 64 if you meant 67108864 bytes",
             })
-    void suggestsCorrectionsForMirroredDiskFields(String field, String hint) {
+    void suggestsCorrectionsForMirroredDiskFields(String field, String expectedHint) {
         var message =
                 errorText(BASE_SPEC + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
 
-        assertThat(message).contains(hint).hasLineCount(1);
+        assertThat(message).contains(expectedHint).hasLineCount(1);
     }
 
     @Test

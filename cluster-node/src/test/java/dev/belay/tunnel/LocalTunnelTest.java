@@ -90,11 +90,11 @@ class LocalTunnelTest {
     }
 
     private static EncryptionState encryptionState(
-            Optional<NodeKey> localKey, List<ServerName> nodesToRotateKey) {
+            Optional<NodeKey> localKey, List<ServerName> rotatingNodes) {
         var keys =
                 new ArrayList<>(List.of(new NodeKey(BRAVO, PEER_ADDRESS, PEER_KEY, false, false)));
         localKey.ifPresent(keys::add);
-        return new EncryptionState(9, true, false, keys, nodesToRotateKey);
+        return new EncryptionState(9, true, false, keys, rotatingNodes);
     }
 
     /**
@@ -202,7 +202,7 @@ class LocalTunnelTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"peers", "key"})
-    void keepsPortsClosedWhenFileIsDamaged(String file) throws IOException {
+    void closesPortsWhenPlanOrKeyFileIsDamaged(String file) throws IOException {
         writePlan(true);
         Files.writeString(directory.resolve(file), "damaged");
 

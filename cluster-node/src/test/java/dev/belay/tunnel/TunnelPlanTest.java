@@ -26,16 +26,16 @@ class TunnelPlanTest {
 
     @TempDir private Path directory;
 
-    private static String key(ServerName node) {
+    private static String publicKey(ServerName node) {
         return (node.value() + "A".repeat(43)).substring(0, 43) + "=";
     }
 
     private static NodeKey nodeKey(ServerName node, boolean sendsEncrypted, boolean portsClosed) {
-        return new NodeKey(node, "10.0.0.12", key(node), sendsEncrypted, portsClosed);
+        return new NodeKey(node, "10.0.0.12", publicKey(node), sendsEncrypted, portsClosed);
     }
 
     private static TunnelPeer peer(ServerName node, boolean sendsEncrypted) {
-        return new TunnelPeer(node.value(), "10.0.0.12", key(node), sendsEncrypted);
+        return new TunnelPeer(node.value(), "10.0.0.12", publicKey(node), sendsEncrypted);
     }
 
     @Test
@@ -54,7 +54,7 @@ class TunnelPlanTest {
                         new TunnelPlan(
                                 3, List.of(peer(BRAVO, false), peer(CHARLIE, false)), false));
 
-        var sendingPlan = receiveOnlyPlan.nextPlan(state, PEERS, List.of(key(BRAVO)));
+        var sendingPlan = receiveOnlyPlan.nextPlan(state, PEERS, List.of(publicKey(BRAVO)));
         assertThat(sendingPlan.peers()).containsExactly(peer(BRAVO, true), peer(CHARLIE, false));
 
         // A peer that temporarily stops replying does not cause a fallback to plaintext.
@@ -101,7 +101,7 @@ class TunnelPlanTest {
 
         var portsOpenPlan = initialPlan.nextPlan(onePeerClosed, PEERS, List.of());
         assertThat(portsOpenPlan.portsClosed()).isFalse();
-        assertThat(portsOpenPlan.peers()).allMatch(TunnelPeer::sendEncrypted);
+        assertThat(portsOpenPlan.peers()).allMatch(TunnelPeer::requiresEncryption);
 
         var allPeersOpen =
                 new EncryptionState(
@@ -112,7 +112,7 @@ class TunnelPlanTest {
                         List.of());
         var plaintextPlan = portsOpenPlan.nextPlan(allPeersOpen, PEERS, List.of());
         // The node still accepts encrypted traffic from its peers.
-        assertThat(plaintextPlan.peers()).hasSize(2).noneMatch(TunnelPeer::sendEncrypted);
+        assertThat(plaintextPlan.peers()).hasSize(2).noneMatch(TunnelPeer::requiresEncryption);
 
         var encryptionOff =
                 new EncryptionState(
@@ -150,7 +150,7 @@ class TunnelPlanTest {
                         9,
                         List.of(
                                 peer(BRAVO, true),
-                                new TunnelPeer("charlie", "10.0.0.13", key(CHARLIE), true)),
+                                new TunnelPeer("charlie", "10.0.0.13", publicKey(CHARLIE), true)),
                         true);
         var bravoEntry = nodeKey(BRAVO, true, true);
 
@@ -170,7 +170,7 @@ class TunnelPlanTest {
                                                 new NodeKey(
                                                         delta,
                                                         "10.0.0.13",
-                                                        key(delta),
+                                                        publicKey(delta),
                                                         true,
                                                         true)),
                                         List.of()),
@@ -216,7 +216,7 @@ class TunnelPlanTest {
                 .singleElement()
                 .extracting(TunnelPeer::nextKey)
                 .isEqualTo(Optional.of(nextKey));
-        assertThat(initialPlan.withRotatedKeys(List.of(key(BRAVO)))).isEqualTo(initialPlan);
+        assertThat(initialPlan.withRotatedKeys(List.of(publicKey(BRAVO)))).isEqualTo(initialPlan);
 
         var rotatedPlan = initialPlan.withRotatedKeys(List.of(nextKey));
         assertThat(rotatedPlan.peers())
@@ -228,7 +228,7 @@ class TunnelPlanTest {
     void roundTripsThroughFile() throws IOException {
         var file = directory.resolve("tunnel/peers");
         var rotatingPeer =
-                new TunnelPeer("delta", "10.0.0.14", key(BRAVO), true, Optional.of(key(CHARLIE)));
+                new TunnelPeer("delta", "10.0.0.14", publicKey(BRAVO), true, Optional.of(publicKey(CHARLIE)));
         var plan =
                 new TunnelPlan(
                         12, List.of(peer(BRAVO, true), peer(CHARLIE, false), rotatingPeer), true);

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 final class BackgroundLoad {
     private static final Path PROC_STAT = Path.of("/proc/stat");
     private static final Duration SAMPLE_TIME = Duration.ofSeconds(1);
-    private static final double WARNING_UTILIZATION = 0.5;
+    private static final double HIGH_UTILIZATION_THRESHOLD = 0.5;
     private static final int IDLE_COLUMN = 3;
     private static final int IOWAIT_COLUMN = 4;
 
@@ -72,7 +72,7 @@ final class BackgroundLoad {
     }
 
     static Optional<String> warningFor(double busyCpus, int cpuCount) {
-        return busyCpus < WARNING_UTILIZATION * cpuCount
+        return busyCpus < HIGH_UTILIZATION_THRESHOLD * cpuCount
                 ? Optional.empty()
                 : Optional.of(
                         String.format(

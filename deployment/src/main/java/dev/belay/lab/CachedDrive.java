@@ -31,15 +31,15 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     /**
      * Creates and mounts the drive.
      *
-     * @param contents an ext4 image to move into place, or empty for a blank drive
+     * @param initialImage an ext4 image to move into place, or empty for a blank drive
      */
-    void create(Optional<Path> contents) throws IOException {
+    void create(Optional<Path> initialImage) throws IOException {
         Files.createDirectories(backingMountPoint);
         Files.createDirectories(mountPoint);
         // Leave space for two drive images, because awaitDetachOrReplaceImage may make a copy.
         format(backingImage, "160G");
         mountBackingFileSystem();
-        contents.ifPresentOrElse(
+        initialImage.ifPresentOrElse(
                 image -> Shell.run("mv", image.toString(), driveImage().toString()),
                 () -> format(driveImage(), "64G"));
         Shell.run("sync", "--file-system", backingMountPoint.toString());

@@ -57,14 +57,14 @@ final class CommonOptions {
                 newJsonObject().put("name", labName).put("node", node).put("action", action), text);
     }
 
-    int printTimedAction(String node, String action, String text, Instant killedAt) {
+    int printActionWithFaultTime(String node, String action, String text, Instant faultTime) {
         return print(
                 newJsonObject()
                         .put("name", labName)
                         .put("node", node)
                         .put("action", action)
-                        .put("killedAt", killedAt.toEpochMilli()),
-                text + " at " + killedAt);
+                        .put("killedAt", faultTime.toEpochMilli()),
+                text + " at " + faultTime);
     }
 
     static final class NodeArgument {

@@ -21,7 +21,7 @@ final class ComponentFaultInjector {
     }
 
     /** Injects a fault, and returns the time just before it took effect. */
-    Instant fail(String node, ComponentFault fault) {
+    Instant injectFault(String node, ComponentFault fault) {
         lab.requirePoweredOn(node);
         var markers = lab.faultMarkers(node);
         synchronized (markers.lockFor(fault.component())) {

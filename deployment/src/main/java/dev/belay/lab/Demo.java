@@ -87,7 +87,7 @@ public final class Demo implements Callable<Integer> {
                             .withSettings(settings)
                             .withKeepFailedLab(keepLab)
                             .withProgress(this::print);
-            run(Lab.up(keepLab ? options : options.boundToThisProcess()));
+            runScenarios(Lab.up(keepLab ? options : options.boundToThisProcess()));
         } catch (LabException e) {
             printDiagnostics();
             throw e;
@@ -157,7 +157,7 @@ public final class Demo implements Callable<Integer> {
         return Lab.ownedByThisProcess(labName, LabStore.defaultHome());
     }
 
-    private void run(Lab lab) {
+    private void runScenarios(Lab lab) {
         print("All nodes are ready: " + String.join(", ", lab.nodes()) + ".");
         print(
                 "Part 1: automatic restart. Creating VM '"
@@ -170,7 +170,7 @@ public final class Demo implements Callable<Integer> {
                                 .withBootTimeout(GUEST_TIMEOUT));
         try (var client = new EchoClient(guest.address())) {
             client.start();
-            await("a reply from the guest", GUEST_TIMEOUT, () -> client.stats().replies() > 0);
+            await("a reply from the guest", GUEST_TIMEOUT, () -> client.stats().replyCount() > 0);
             print(
                     "A test client is sending a request to the VM at "
                             + guest.address()
@@ -194,7 +194,7 @@ public final class Demo implements Callable<Integer> {
             Shell.sleep(OBSERVATION_TIME.toMillis());
             var statsBeforeCut = client.stats();
             print(
-                    statsBeforeCut.replies()
+                    statsBeforeCut.replyCount()
                             + " replies received so far. Cutting power to "
                             + originalQemu.node()
                             + ".");
@@ -225,7 +225,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     private void cutPowerAndReportFailover(Lab lab, EchoClient client, Lab.Qemu originalQemu) {
-        var repliesBeforeCut = client.stats().replies();
+        var repliesBeforeCut = client.stats().replyCount();
         var powerCutAt = lab.cutPower(originalQemu.node());
         client.markFault(powerCutAt);
         print(
@@ -234,7 +234,7 @@ public final class Demo implements Callable<Integer> {
                         + " lost power at "
                         + formatTime(powerCutAt)
                         + ": its links are down and all its processes were killed.");
-        await("the VM to restart", GUEST_TIMEOUT, () -> !lab.qemus(VM).isEmpty());
+        await("the VM to restart", GUEST_TIMEOUT, () -> !lab.qemuProcesses(VM).isEmpty());
         var newQemu = requireSingleQemu(lab);
         var launchedAt = newQemu.startedAt();
         print(
@@ -258,11 +258,11 @@ public final class Demo implements Callable<Integer> {
                 "Replies: "
                         + repliesBeforeCut
                         + " before the power cut, "
-                        + (stats.replies() - repliesBeforeCut)
+                        + (stats.replyCount() - repliesBeforeCut)
                         + " after"
-                        + (stats.wrongReplies() == 0
+                        + (stats.wrongReplyCount() == 0
                                 ? ", all correct."
-                                : "; INCORRECT: " + stats.wrongReplies()));
+                                : "; INCORRECT: " + stats.wrongReplyCount()));
         stats.lastReplyBeforeFault()
                 .ifPresent(lastReplyAt ->
                         print(
@@ -271,7 +271,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     private static Lab.Qemu requireSingleQemu(Lab lab) {
-        var qemus = lab.qemus(VM);
+        var qemus = lab.qemuProcesses(VM);
         if (qemus.isEmpty()) {
             throw new LabException("VM " + VM + " is not running on any server");
         }

@@ -16,7 +16,7 @@ import java.util.Optional;
  * reconnects after errors, and records when replies arrive.
  */
 public final class EchoClient implements AutoCloseable {
-    private static final int PORT = 7;
+    private static final int ECHO_PORT = 7;
     private static final int CONNECT_TIMEOUT_MILLIS = 250;
     private static final int REPLY_TIMEOUT_MILLIS = 500;
     private static final int INTERVAL_MILLIS = 50;
@@ -25,9 +25,9 @@ public final class EchoClient implements AutoCloseable {
     private final Thread thread;
     private volatile boolean closed;
 
-    private long replies;
-    private long wrongReplies;
-    private long connections;
+    private long replyCount;
+    private long wrongReplyCount;
+    private long connectionCount;
     private Optional<Instant> lastReplyAt = Optional.empty();
     private Optional<Instant> faultAt = Optional.empty();
     private Optional<Instant> lastReplyBeforeFault = Optional.empty();
@@ -47,9 +47,9 @@ public final class EchoClient implements AutoCloseable {
      *     the fault
      */
     public record Stats(
-            long replies,
-            long wrongReplies,
-            long connections,
+            long replyCount,
+            long wrongReplyCount,
+            long connectionCount,
             Optional<Instant> lastReplyBeforeFault,
             Optional<Instant> firstReplyAfterFault) {}
 
@@ -64,9 +64,9 @@ public final class EchoClient implements AutoCloseable {
 
     public synchronized Stats stats() {
         return new Stats(
-                replies,
-                wrongReplies,
-                connections,
+                replyCount,
+                wrongReplyCount,
+                connectionCount,
                 lastReplyBeforeFault.or(() -> lastReplyAt),
                 firstReplyAfterFault);
     }
@@ -90,7 +90,7 @@ public final class EchoClient implements AutoCloseable {
 
     private void runConnection() {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(address, PORT), CONNECT_TIMEOUT_MILLIS);
+            socket.connect(new InetSocketAddress(address, ECHO_PORT), CONNECT_TIMEOUT_MILLIS);
             socket.setSoTimeout(REPLY_TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
             var connectedAt = Instant.now();
@@ -113,15 +113,15 @@ public final class EchoClient implements AutoCloseable {
     }
 
     private synchronized void recordReply(
-            boolean isCorrect, boolean isNewConnection, Instant connectedAt) {
+            boolean isCorrect, boolean isFirstOnConnection, Instant connectedAt) {
         var now = Instant.now();
-        replies++;
-        wrongReplies += isCorrect ? 0 : 1;
-        connections += isNewConnection ? 1 : 0;
+        replyCount++;
+        wrongReplyCount += isCorrect ? 0 : 1;
+        connectionCount += isFirstOnConnection ? 1 : 0;
         // The arrival time cannot show that the guest has recovered, because a reply sent before
         // the fault may arrive after the fault. Use the time at which the connection was opened.
-        var isAfterFault = faultAt.isPresent() && connectedAt.isAfter(faultAt.get());
-        if (isAfterFault && firstReplyAfterFault.isEmpty()) {
+        var connectedAfterFault = faultAt.isPresent() && connectedAt.isAfter(faultAt.get());
+        if (connectedAfterFault && firstReplyAfterFault.isEmpty()) {
             firstReplyAfterFault = Optional.of(now);
             lastReplyBeforeFault = lastReplyAt;
         }

@@ -35,14 +35,14 @@ final class FaultCommands {
             var lab = options.openLab();
             if (processesOnly) {
                 var faultTime = lab.killProcesses(node.name);
-                return options.printTimedAction(
+                return options.printActionWithFaultTime(
                         node.name,
                         "kill-process",
                         "all processes on " + node.name + " killed",
                         faultTime);
             }
             var faultTime = lab.cutPower(node.name);
-            return options.printTimedAction(
+            return options.printActionWithFaultTime(
                     node.name, "kill", "power to " + node.name + " cut", faultTime);
         }
     }
@@ -58,7 +58,7 @@ final class FaultCommands {
         @Override
         public Integer call() {
             var faultTime = options.openLab().shutDown(node.name);
-            return options.printTimedAction(
+            return options.printActionWithFaultTime(
                     node.name, "shutdown", node.name + " shut down", faultTime);
         }
     }
@@ -83,7 +83,7 @@ final class FaultCommands {
                     noRestart
                             ? lab.crashWithoutRestart(node.name)
                             : lab.crashNodeProcess(node.name);
-            return options.printTimedAction(
+            return options.printActionWithFaultTime(
                     node.name, "crash", "JVM on " + node.name + " killed", faultTime);
         }
     }
@@ -207,7 +207,7 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            options.openLab().flap(node.name, interval, duration);
+            options.openLab().flapNetwork(node.name, interval, duration);
             return options.printAction(
                     node.name,
                     "flap",

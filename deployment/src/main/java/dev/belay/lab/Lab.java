@@ -250,12 +250,12 @@ public final class Lab implements AutoCloseable {
      * Returns a VM's newest QEMU process on each server. The result comes from the kernel's process
      * table, independently of what Belay reports.
      */
-    public List<Qemu> qemus(String vm) {
+    public List<Qemu> qemuProcesses(String vm) {
         return new LabGuests(handle).qemus(vm);
     }
 
-    /** Like {@link #qemus}, but ignores processes that are suspended by SIGSTOP. */
-    public List<Qemu> unpausedQemus(String vm) {
+    /** Like {@link #qemuProcesses}, but ignores processes that are suspended by SIGSTOP. */
+    public List<Qemu> unpausedQemuProcesses(String vm) {
         return new LabGuests(handle).unpausedQemus(vm);
     }
 
@@ -264,12 +264,12 @@ public final class Lab implements AutoCloseable {
      * send.
      */
     public List<String> unblockedTaps(String server) {
-        return LabNetwork.openTaps(namespace(server));
+        return LabNetwork.listOpenTaps(namespace(server));
     }
 
     /** Returns the servers on which a VM has a QEMU process. */
     public List<String> serversRunning(String vm) {
-        return qemus(vm).stream().map(Qemu::node).toList();
+        return qemuProcesses(vm).stream().map(Qemu::node).toList();
     }
 
     /**
@@ -403,7 +403,7 @@ public final class Lab implements AutoCloseable {
      * @throws LabException if the component is already broken or does not exist
      */
     public Instant injectFault(String node, ComponentFault fault) {
-        return new ComponentFaultInjector(handle).fail(node, fault);
+        return new ComponentFaultInjector(handle).injectFault(node, fault);
     }
 
     /**
@@ -421,7 +421,7 @@ public final class Lab implements AutoCloseable {
      *
      * @param interval the length of each cut and of each gap between cuts, at least 100 ms
      */
-    public void flap(String node, Duration interval, Duration duration) {
+    public void flapNetwork(String node, Duration interval, Duration duration) {
         faults().flapNetwork(node, interval, duration);
     }
 
@@ -458,7 +458,7 @@ public final class Lab implements AutoCloseable {
      * @throws LabException unless {@link LabOptions#withJoining} was enabled
      */
     public String addServer() {
-        return new LabMembership(handle).join();
+        return new LabMembership(handle).joinNewServer();
     }
 
     /**
@@ -467,7 +467,7 @@ public final class Lab implements AutoCloseable {
      * @throws LabException if the VMs cannot be migrated, in which case the server remains a member
      */
     public void removeServer(String server) {
-        new LabMembership(handle).leave(server);
+        new LabMembership(handle).evacuateAndRemove(server);
     }
 
     // --- guests ---

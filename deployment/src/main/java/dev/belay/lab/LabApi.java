@@ -38,10 +38,10 @@ final class LabApi {
 
     private LabApi() {}
 
-    static Optional<String> notReadyReason(URI api) {
+    static Optional<String> notReadyReason(URI apiUri) {
         try {
             var response =
-                    send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/health/ready"), "");
+                    send(SHORT_TIMEOUT_CLIENT, "GET", apiUri.resolve("/api/v1/health/ready"), "");
             return response.status() == 200
                     ? Optional.empty()
                     : Optional.of(describeNotReady(response));
@@ -58,10 +58,10 @@ final class LabApi {
      * Returns whether the cluster version has yet to be upgraded. Returns true if the node is
      * unreachable, and false if it requires authentication.
      */
-    static boolean isUpgradePending(URI api) {
+    static boolean isUpgradePending(URI apiUri) {
         try {
             var response =
-                    send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/cluster/version"), "");
+                    send(SHORT_TIMEOUT_CLIENT, "GET", apiUri.resolve("/api/v1/cluster/version"), "");
             return response.status() == 200
                     ? response.body().hasNonNull("next")
                     : !Set.of(401, 404).contains(response.status());
@@ -71,10 +71,10 @@ final class LabApi {
     }
 
     /** Checks only that the port accepts connections. This is cheaper than an HTTP request. */
-    static boolean isListening(URI api) {
+    static boolean isListening(URI apiUri) {
         try (var socket = new Socket()) {
             socket.connect(
-                    new InetSocketAddress(api.getHost(), api.getPort()), CONNECT_TIMEOUT_MILLIS);
+                    new InetSocketAddress(apiUri.getHost(), apiUri.getPort()), CONNECT_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
             return false;
@@ -92,11 +92,11 @@ final class LabApi {
      * Returns the resource, or empty if it is not found. Uses a stale response only as a last
      * resort.
      */
-    static Optional<JsonNode> get(List<URI> apis, String path) {
+    static Optional<JsonNode> get(List<URI> apiUris, String path) {
         // On a busy machine, the short timeout may expire, so retry with the long timeout.
         var exchange =
-                tryEachNode(SHORT_TIMEOUT_CLIENT, apis, path, "GET", "", new ArrayList<>())
-                        .orElseGet(() -> requestOrThrow(apis, path, "GET", ""));
+                tryEachNode(SHORT_TIMEOUT_CLIENT, apiUris, path, "GET", "", new ArrayList<>())
+                        .orElseGet(() -> requestOrThrow(apiUris, path, "GET", ""));
         return exchange.response().status() == 404
                 ? Optional.empty()
                 : Optional.of(jsonBody(exchange));
@@ -106,13 +106,13 @@ final class LabApi {
      * Sends the request to each node in turn until a node gives an up-to-date response. Stops early
      * if the outcome of an attempt is unknown.
      */
-    static JsonNode post(List<URI> apis, String path, JsonNode body) {
-        return jsonBody(requestOrThrow(apis, path, "POST", body.toString()));
+    static JsonNode post(List<URI> apiUris, String path, JsonNode body) {
+        return jsonBody(requestOrThrow(apiUris, path, "POST", body.toString()));
     }
 
     /** Deletes a resource through any node. A missing resource counts as success. */
-    static void delete(List<URI> apis, String path) {
-        var exchange = requestOrThrow(apis, path, "DELETE", "");
+    static void delete(List<URI> apiUris, String path) {
+        var exchange = requestOrThrow(apiUris, path, "DELETE", "");
         if (exchange.response().status() != 404) {
             requireSuccess(exchange);
         }
@@ -121,9 +121,9 @@ final class LabApi {
     private record Exchange(String method, URI uri, Response response) {}
 
     private static Exchange requestOrThrow(
-            List<URI> apis, String path, String method, String body) {
+            List<URI> apiUris, String path, String method, String body) {
         var failures = new ArrayList<String>();
-        return tryEachNode(LONG_TIMEOUT_CLIENT, apis, path, method, body, failures)
+        return tryEachNode(LONG_TIMEOUT_CLIENT, apiUris, path, method, body, failures)
                 .orElseThrow(() ->
                         new LabException(
                                 "no node accepted the request for "
@@ -142,29 +142,29 @@ final class LabApi {
      */
     private static Optional<Exchange> tryEachNode(
             SingleRequestClient client,
-            List<URI> apis,
+            List<URI> apiUris,
             String path,
             String method,
             String body,
             List<String> failures) {
         var staleExchange = Optional.<Exchange>empty();
         boolean timedOut = false;
-        for (var api : apis) {
+        for (var apiUri : apiUris) {
             try {
-                var uri = api.resolve(path);
+                var uri = apiUri.resolve(path);
                 var response = send(client, method, uri, body);
                 var exchange = Optional.of(new Exchange(method, uri, response));
                 if (response.status() == 503) {
-                    failures.add(api + ": " + excerpt(response));
+                    failures.add(apiUri + ": " + excerpt(response));
                 } else if (response.isUpToDate()) {
                     return exchange;
                 } else {
                     staleExchange = staleExchange.or(() -> exchange);
                 }
             } catch (ConnectException | HttpConnectTimeoutException e) {
-                failures.add(api + ": not responding");
+                failures.add(apiUri + ": not responding");
             } catch (IOException e) {
-                failures.add(api + ": " + e.getMessage());
+                failures.add(apiUri + ": " + e.getMessage());
                 timedOut = e instanceof HttpTimeoutException || timedOut;
                 if (method.equals("POST")) {
                     // Do not try another node: this node may have accepted the request, and POST is

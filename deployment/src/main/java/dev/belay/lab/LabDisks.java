@@ -32,10 +32,10 @@ record LabDisks(Path labDirectory) {
     /**
      * Returns the path of the optional image that provides the drive's initial contents.
      *
-     * @param server the server's directory
+     * @param serverDirectory the server's directory
      */
-    static Path savedImageIn(Path server) {
-        return server.resolve("disk.img");
+    static Path savedImageIn(Path serverDirectory) {
+        return serverDirectory.resolve("disk.img");
     }
 
     private Path savedImage(String server) {
@@ -49,7 +49,7 @@ record LabDisks(Path labDirectory) {
                 mountPoint(server));
     }
 
-    private Path unavailableMarker() {
+    private Path attachFailureMarker() {
         return labDirectory.resolve("no-disks");
     }
 
@@ -70,8 +70,8 @@ record LabDisks(Path labDirectory) {
     Optional<String> tryAttach(String server) {
         var hadDisk = hasDisk(server);
         try {
-            if (Files.exists(unavailableMarker())) {
-                return Optional.of(Files.readString(unavailableMarker()));
+            if (Files.exists(attachFailureMarker())) {
+                return Optional.of(Files.readString(attachFailureMarker()));
             }
             Files.createDirectories(labDirectory.resolve(server));
             createSharedMount();
@@ -82,7 +82,7 @@ record LabDisks(Path labDirectory) {
                 throw e;
             }
             var reason = String.valueOf(e.getMessage());
-            write(unavailableMarker(), reason);
+            write(attachFailureMarker(), reason);
             drive(server).unmount();
             delete(drive(server).backingImage());
             return Optional.of(reason);
@@ -108,7 +108,7 @@ record LabDisks(Path labDirectory) {
      * mounted later.
      */
     String scriptToHideOtherDisks(String node, List<String> servers) {
-        if (!Files.isDirectory(mountRoot()) || Files.exists(unavailableMarker())) {
+        if (!Files.isDirectory(mountRoot()) || Files.exists(attachFailureMarker())) {
             return "";
         }
         return servers.stream()
@@ -148,8 +148,8 @@ record LabDisks(Path labDirectory) {
                     "cannot inject a disk fault because %s has no dedicated VM disk: %s"
                             .formatted(
                                     server,
-                                    Files.exists(unavailableMarker())
-                                            ? read(unavailableMarker())
+                                    Files.exists(attachFailureMarker())
+                                            ? read(attachFailureMarker())
                                             : "only servers in a newly created lab have one"));
         }
     }

@@ -29,14 +29,14 @@ record LabGuests(LabHandle lab) {
     private static final long REPORT_INTERVAL_SECONDS = 5;
 
     List<Qemu> qemus(String vm) {
-        return qemus(vm, _ -> true);
+        return newestQemuPerServer(vm, _ -> true);
     }
 
     List<Qemu> unpausedQemus(String vm) {
-        return qemus(vm, process -> !process.isStopped());
+        return newestQemuPerServer(vm, process -> !process.isStopped());
     }
 
-    private List<Qemu> qemus(String vm, Predicate<NodeProcesses.ProcessInfo> filter) {
+    private List<Qemu> newestQemuPerServer(String vm, Predicate<NodeProcesses.ProcessInfo> filter) {
         // In some Belay releases, a comma and further options follow the VM's name.
         var nameOption = Pattern.compile(" -name guest=" + Pattern.quote(vm) + "[ ,]");
         var qemus = new ArrayList<Qemu>();
@@ -111,7 +111,7 @@ record LabGuests(LabHandle lab) {
                                 current ->
                                         current.guestAddresses().containsKey(vm)
                                                 ? current
-                                                : current.withGuest(
+                                                : current.withGuestAddress(
                                                         vm,
                                                         LabPlan.firstFreeGuestAddress(
                                                                 current.number(),
@@ -153,7 +153,7 @@ record LabGuests(LabHandle lab) {
     /** Waits until the guest responds, and returns its response. */
     String awaitGuest(String address, Duration timeout) {
         var startedAt = TimeMark.now();
-        var reportedAt = startedAt;
+        var lastReportAt = startedAt;
         while (true) {
             var response = probe(address);
             if (response.isPresent()) {
@@ -172,8 +172,8 @@ record LabGuests(LabHandle lab) {
                                 + lab.name()
                                 + "` to check its state");
             }
-            if (reportedAt.isOlderThan(Duration.ofSeconds(REPORT_INTERVAL_SECONDS))) {
-                reportedAt = TimeMark.now();
+            if (lastReportAt.isOlderThan(Duration.ofSeconds(REPORT_INTERVAL_SECONDS))) {
+                lastReportAt = TimeMark.now();
                 lab.progress().report("waiting for the guest at " + address);
             }
             Shell.sleep(POLL_MILLIS);

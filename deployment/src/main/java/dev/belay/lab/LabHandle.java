@@ -39,7 +39,7 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
     }
 
     Path directory() {
-        return store.directory(name);
+        return store.labDirectory(name);
     }
 
     Path sharedDirectory() {

@@ -33,7 +33,7 @@ record LabInspector(LabHandle lab) {
         try (var pool = Executors.newVirtualThreadPerTaskExecutor()) {
             var futures =
                     state.nodes().stream()
-                            .map(node -> pool.submit(() -> inspect(node, links)))
+                            .map(node -> pool.submit(() -> inspectNode(node, links)))
                             .toList();
             var nodes = new ArrayList<LabStatus.Node>();
             for (var future : futures) {
@@ -48,7 +48,7 @@ record LabInspector(LabHandle lab) {
         }
     }
 
-    private LabStatus.Node inspect(LabState.Node node, Map<String, Link> links) {
+    private LabStatus.Node inspectNode(LabState.Node node, Map<String, Link> links) {
         var processes = lab.processes(node.name()).listProcesses();
         var jvmPid = lab.files(node.name()).jvmPid().orElse(-1);
         var supervisorPid = lab.files(node.name()).supervisorPid().orElse(-1);
@@ -69,9 +69,9 @@ record LabInspector(LabHandle lab) {
             state = isSupervisorRunning ? State.RESTARTING : State.STOPPED;
             detail = isSupervisorRunning ? "JVM is restarting" : "JVM is not running";
         } else {
-            var reason = LabApi.notReadyReason(node.api());
-            state = reason.isEmpty() ? State.READY : State.NOT_READY;
-            detail = reason.orElse("");
+            var notReadyReason = LabApi.notReadyReason(node.api());
+            state = notReadyReason.isEmpty() ? State.READY : State.NOT_READY;
+            detail = notReadyReason.orElse("");
         }
         return new LabStatus.Node(
                 node.name(),
@@ -124,7 +124,7 @@ record LabInspector(LabHandle lab) {
             var crashLooping =
                     unreadyNodes.stream()
                             .filter(node ->
-                                    jvmStartsSince(node, initialStartCounts)
+                                    newJvmStartCount(node, initialStartCounts)
                                             >= CRASH_LOOP_THRESHOLD)
                             .toList();
             if (!crashLooping.isEmpty()) {
@@ -158,7 +158,7 @@ record LabInspector(LabHandle lab) {
                     throw notReadyException(
                             "did not reach the latest cluster version within %d s"
                                     .formatted(timeout.toSeconds()),
-                            List.of(inspect(node, Map.of())));
+                            List.of(inspectNode(node, Map.of())));
                 }
                 Shell.sleep(POLL_MILLIS);
             }
@@ -179,7 +179,7 @@ record LabInspector(LabHandle lab) {
         }
     }
 
-    private long jvmStartsSince(LabStatus.Node node, Map<String, Long> initialStartCounts) {
+    private long newJvmStartCount(LabStatus.Node node, Map<String, Long> initialStartCounts) {
         return lab.files(node.name()).startCount()
                 - initialStartCounts.getOrDefault(node.name(), 0L);
     }

@@ -39,7 +39,7 @@ final class LabLifecycle {
                 options.nodeCommand().isEmpty() ? NodeFiles.nodeCommand() : options.nodeCommand();
         var savedState = options.restoreFrom().map(LabLifecycle::readSavedState);
         var store = new LabStore(options.home());
-        var lab = new LabHandle(store, options.name(), options.progress());
+        var lab = new LabHandle(store, options.name(), options.progressListener());
         var lifecycle = new LabLifecycle(lab);
         LabState state;
         try (var _ = LabStore.lock()) {
@@ -54,14 +54,14 @@ final class LabLifecycle {
                             options.isBoundToProcess(),
                             owner.pid(),
                             LabState.startTimeMillis(owner),
-                            memoryPerServerMib(options.serverCount()),
+                            memoryPerServerMiB(options.serverCount()),
                             nodeCommand,
                             NodeFiles.environment(options.environment()),
                             options.settings(),
                             options.fenceBehavior(),
-                            options.formsByJoining(),
+                            options.formsClusterByJoining(),
                             plan.stream()
-                                    .limit(options.formsByJoining() ? 1 : plan.size())
+                                    .limit(options.formsClusterByJoining() ? 1 : plan.size())
                                     .map(node -> initialNodeState(node, labNumber, savedState))
                                     .toList(),
                             savedState.map(LabState::guestAddresses).orElse(Map.of()));
@@ -82,7 +82,7 @@ final class LabLifecycle {
                 lifecycle.powerOnAll(state, options);
             }
             new LabInspector(lab).awaitReady(options.startupTimeout());
-            if (options.formsByJoining()) {
+            if (options.formsClusterByJoining()) {
                 plan.stream().skip(1).forEach(new LabMembership(lab)::join);
             } else if (savedState.isEmpty()) {
                 new LabInspector(lab).awaitLatestClusterVersion(options.startupTimeout());
@@ -114,7 +114,7 @@ final class LabLifecycle {
                 attachDiskOrWarn(node.name());
             }
             lab.files(node.name()).prepareBoot(state, node);
-            if (options.formsByJoining()) {
+            if (options.formsClusterByJoining()) {
                 new LabMembership(lab).initCluster(node, options.isEncrypted());
             }
             lab.files(node.name()).launch(state, node);
@@ -162,11 +162,11 @@ final class LabLifecycle {
      * removal.
      */
     private static void remove(LabStore store, String labName) {
-        var disks = new LabDisks(store.directory(labName));
+        var disks = new LabDisks(store.labDirectory(labName));
         disks.thawAll();
         LabNetwork.removeAll(labName);
         disks.unmountAll();
-        LabStore.deleteTree(store.directory(labName));
+        LabStore.deleteTree(store.labDirectory(labName));
     }
 
     /**
@@ -299,15 +299,15 @@ final class LabLifecycle {
      * Divides three quarters of the host's available memory among the servers, but gives each
      * server at least 512 MiB.
      */
-    private static int memoryPerServerMib(int serverCount) {
+    private static int memoryPerServerMiB(int serverCount) {
         try (var lines = Files.lines(Path.of("/proc/meminfo"))) {
-            var availableKib =
+            var availableKiB =
                     lines.filter(line -> line.startsWith("MemAvailable:"))
                             .map(line -> line.replaceAll("\\D", ""))
                             .mapToLong(Long::parseLong)
                             .findFirst()
                             .orElse(0);
-            return (int) Math.max(512, availableKib / 1024 * 3 / 4 / serverCount);
+            return (int) Math.max(512, availableKiB / 1024 * 3 / 4 / serverCount);
         } catch (IOException e) {
             throw new LabException("cannot read /proc/meminfo: " + e.getMessage(), e);
         }

@@ -20,10 +20,10 @@ record LabMembership(LabHandle lab) {
     private static final Duration READY_TIMEOUT = Duration.ofSeconds(120);
 
     /** Includes the time to migrate the server's VMs. */
-    private static final Duration LEAVE_TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration REMOVAL_TIMEOUT = Duration.ofMinutes(3);
 
     /** A join can fail for a temporary reason, such as a leader election. */
-    private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration JOIN_RETRY_TIMEOUT = Duration.ofSeconds(30);
 
     private static final long POLL_MILLIS = 500;
 
@@ -34,7 +34,7 @@ record LabMembership(LabHandle lab) {
     }
 
     /** Adds a server, waits until it is ready, and returns its name. */
-    String join() {
+    String joinNewServer() {
         var number =
                 IntStream.iterate(1, i -> i + 1)
                         .filter(i -> !Files.exists(lab.files("extra" + i).configFile()))
@@ -59,7 +59,7 @@ record LabMembership(LabHandle lab) {
                     lab.store()
                             .update(
                                     lab.name(),
-                                    current -> current.withNode(newNode(current, name, role)));
+                                    current -> current.withAddedNode(newNode(current, name, role)));
             var node = state.node(name);
             try {
                 new LabNetwork(state).attachNode(node);
@@ -118,7 +118,7 @@ record LabMembership(LabHandle lab) {
     }
 
     private static <T> T retry(Supplier<T> operation) {
-        var deadline = TimeMark.after(RETRY_TIMEOUT);
+        var deadline = TimeMark.after(JOIN_RETRY_TIMEOUT);
         while (true) {
             try {
                 return operation.get();
@@ -156,11 +156,11 @@ record LabMembership(LabHandle lab) {
      * @throws LabException if the VMs cannot be migrated, in which case the server returns to
      *     service
      */
-    void leave(String server) {
+    void evacuateAndRemove(String server) {
         var node = lab.state().node(server);
         var path = "/api/v1/servers/" + server;
         LabApi.post(lab.apiUris(), path + "/maintenance", LabStore.JSON.createObjectNode());
-        var deadline = TimeMark.after(LEAVE_TIMEOUT);
+        var deadline = TimeMark.after(REMOVAL_TIMEOUT);
         while (true) {
             try {
                 LabApi.delete(lab.apiUris(), path);

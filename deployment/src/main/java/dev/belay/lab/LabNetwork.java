@@ -265,7 +265,7 @@ final class LabNetwork {
         runNft(
                 Stream.of("from", "to")
                         .map(set ->
-                                removeCommand(set, node)
+                                portRemovalCommands(set, node)
                                         + "add element bridge belay %s { \"%s\" timeout %ds%dms }\n"
                                                 .formatted(
                                                         set,
@@ -279,8 +279,8 @@ final class LabNetwork {
     void cutBetween(
             LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
         runNft(
-                (dropOutgoing ? pairCommand("add", node, peer) : "")
-                        + (dropIncoming ? pairCommand("add", peer, node) : ""));
+                (dropOutgoing ? portPairCommand("add", node, peer) : "")
+                        + (dropIncoming ? portPairCommand("add", peer, node) : ""));
     }
 
     void addPacketLoss(LabState.Node node) {
@@ -337,22 +337,22 @@ final class LabNetwork {
 
     /** Removes all faults from a node's cluster link. */
     void heal(LabState.Node node) {
-        var portCommands = Stream.of("from", "to", "bad").map(set -> removeCommand(set, node));
-        var pairCommands =
+        var portCommands = Stream.of("from", "to", "bad").map(set -> portRemovalCommands(set, node));
+        var portPairCommands =
                 lab.nodes().stream()
                         .filter(peer -> !peer.name().equals(node.name()))
                         .map(peer ->
                                 Stream.of("add", "delete")
                                         .map(verb ->
-                                                pairCommand(verb, node, peer)
-                                                        + pairCommand(verb, peer, node))
+                                                portPairCommand(verb, node, peer)
+                                                        + portPairCommand(verb, peer, node))
                                         .collect(joining()));
-        runNft(Stream.concat(portCommands, pairCommands).collect(joining()));
+        runNft(Stream.concat(portCommands, portPairCommands).collect(joining()));
         removeRateLimit(node);
     }
 
     /** Adds the entry before deleting it, because deleting a missing entry fails. */
-    private static String removeCommand(String set, LabState.Node node) {
+    private static String portRemovalCommands(String set, LabState.Node node) {
         return portCommand("add", set, node) + portCommand("delete", set, node);
     }
 
@@ -361,7 +361,7 @@ final class LabNetwork {
                 .formatted(verb, set, LabPlan.switchPortName(node.name()));
     }
 
-    private static String pairCommand(String verb, LabState.Node from, LabState.Node to) {
+    private static String portPairCommand(String verb, LabState.Node from, LabState.Node to) {
         return "%s element bridge belay between { \"%s\" . \"%s\" }\n"
                 .formatted(
                         verb,
@@ -404,7 +404,7 @@ final class LabNetwork {
      * Returns the tap devices through which the server's packet filter currently allows guests to
      * send.
      */
-    static List<String> openTaps(String namespace) {
+    static List<String> listOpenTaps(String namespace) {
         return listSetElements(namespace, "list", "sets", "netdev");
     }
 
@@ -490,11 +490,11 @@ final class LabNetwork {
     }
 
     /** Kills a lab's processes and removes its links, namespaces and bridge. */
-    static void removeAll(String lab) {
+    static void removeAll(String labName) {
         var namespaces = new ArrayList<String>();
         for (var namespace : NodeProcesses.namespaces()) {
             var node = namespace.substring(namespace.lastIndexOf('-') + 1);
-            if (namespace.equals(LabPlan.namespace(lab, node))) {
+            if (namespace.equals(LabPlan.namespace(labName, node))) {
                 namespaces.add(namespace);
             }
         }
@@ -506,7 +506,7 @@ final class LabNetwork {
         // up` that the removal was incomplete.
         var bridges =
                 labBridges().stream()
-                        .filter(labBridge -> labBridge.lab.equals(lab))
+                        .filter(labBridge -> labBridge.lab.equals(labName))
                         .map(labBridge -> LabPlan.clientBridge(labBridge.number))
                         .toList();
         for (var bridge : bridges) {

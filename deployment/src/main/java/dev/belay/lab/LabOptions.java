@@ -33,9 +33,9 @@ public final class LabOptions {
     private FenceBehavior fenceBehavior = FenceBehavior.OFF;
     private boolean hasFakeClock;
     private boolean encrypted;
-    private boolean formsByJoining;
+    private boolean formsClusterByJoining;
     private Optional<Path> restoreFrom = Optional.empty();
-    private ProgressListener progress = _ -> {};
+    private ProgressListener progressListener = _ -> {};
 
     private LabOptions(String name, int serverCount, int witnessCount) {
         this.name = name;
@@ -137,7 +137,7 @@ public final class LabOptions {
      * cluster has a static node list, and {@link Lab#addServer} is unavailable.
      */
     public LabOptions withJoining(boolean enabled) {
-        return with(copy -> copy.formsByJoining = enabled);
+        return with(copy -> copy.formsClusterByJoining = enabled);
     }
 
     /**
@@ -151,7 +151,7 @@ public final class LabOptions {
     }
 
     public LabOptions withProgress(ProgressListener listener) {
-        return with(copy -> copy.progress = listener);
+        return with(copy -> copy.progressListener = listener);
     }
 
     private LabOptions with(Consumer<LabOptions> change) {
@@ -167,9 +167,9 @@ public final class LabOptions {
         copy.fenceBehavior = fenceBehavior;
         copy.hasFakeClock = hasFakeClock;
         copy.encrypted = encrypted;
-        copy.formsByJoining = formsByJoining;
+        copy.formsClusterByJoining = formsClusterByJoining;
         copy.restoreFrom = restoreFrom;
-        copy.progress = progress;
+        copy.progressListener = progressListener;
         change.accept(copy);
         return copy;
     }
@@ -237,15 +237,15 @@ public final class LabOptions {
         return encrypted;
     }
 
-    boolean formsByJoining() {
-        return formsByJoining;
+    boolean formsClusterByJoining() {
+        return formsClusterByJoining;
     }
 
     Optional<Path> restoreFrom() {
         return restoreFrom;
     }
 
-    ProgressListener progress() {
-        return progress;
+    ProgressListener progressListener() {
+        return progressListener;
     }
 }

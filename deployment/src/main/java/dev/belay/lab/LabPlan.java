@@ -106,12 +106,12 @@ final class LabPlan {
         return nodeCount < MAX_VOTERS ? 3 : MAX_VOTERS;
     }
 
-    static String clusterAddress(int labNumber, int index) {
-        return "10.90." + labNumber + "." + (FIRST_NODE_OCTET + index);
+    static String clusterAddress(int labNumber, int nodeIndex) {
+        return "10.90." + labNumber + "." + (FIRST_NODE_OCTET + nodeIndex);
     }
 
-    static String clientAddress(int labNumber, int index) {
-        return "10.91." + labNumber + "." + (FIRST_NODE_OCTET + index);
+    static String clientAddress(int labNumber, int nodeIndex) {
+        return "10.91." + labNumber + "." + (FIRST_NODE_OCTET + nodeIndex);
     }
 
     /** Returns this machine's address on the client network. */
@@ -123,13 +123,13 @@ final class LabPlan {
      * Returns a locally administered MAC address. It is stable, so ARP caches stay valid when a
      * node restarts.
      */
-    static String mac(int labNumber, int network, int index) {
+    static String mac(int labNumber, int networkNumber, int nodeIndex) {
         return String.format(
                 Locale.ROOT,
                 "02:be:1a:%02x:%02x:%02x",
                 labNumber,
-                network,
-                FIRST_NODE_OCTET + index);
+                networkNumber,
+                FIRST_NODE_OCTET + nodeIndex);
     }
 
     static String firstFreeGuestAddress(int labNumber, Collection<String> taken) {
@@ -170,8 +170,8 @@ final class LabPlan {
     }
 
     /** Returns the host-side interface of a node's link to the client network. */
-    static String uplinkName(int labNumber, int index) {
-        return uplinkPrefix(clientBridge(labNumber)) + index;
+    static String uplinkName(int labNumber, int nodeIndex) {
+        return uplinkPrefix(clientBridge(labNumber)) + nodeIndex;
     }
 
     static String uplinkPrefix(String clientBridge) {

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  * @param ownerStartMillis the owner's start time in epoch milliseconds, used to detect a reused PID
  * @param nodeCommand the command that starts a node, without the configuration file argument
  * @param settings extra lines for the nodes' configuration files
- * @param fence the behavior of the simulated fence agents, which power off failed servers
+ * @param fenceBehavior the behavior of the simulated fence agents, which power off failed servers
  * @param supportsJoining whether nodes can join and leave
  * @param guestAddresses the IP address of each VM, by name
  */
@@ -41,7 +41,7 @@ record LabState(
         @WireName("program") List<String> nodeCommand,
         Map<String, String> environment,
         String settings,
-        FenceBehavior fence,
+        @WireName("fence") FenceBehavior fenceBehavior,
         @WireName("joining") boolean supportsJoining,
         List<Node> nodes,
         @WireName("guests") Map<String, String> guestAddresses) {
@@ -128,7 +128,7 @@ record LabState(
         return copy(phase, updatedNodes, guestAddresses);
     }
 
-    LabState withNode(Node node) {
+    LabState withAddedNode(Node node) {
         return copy(phase, Stream.concat(nodes.stream(), Stream.of(node)).toList(), guestAddresses);
     }
 
@@ -139,7 +139,7 @@ record LabState(
                 guestAddresses);
     }
 
-    LabState withGuest(String vm, String address) {
+    LabState withGuestAddress(String vm, String address) {
         var newAddresses = new TreeMap<>(guestAddresses);
         newAddresses.put(vm, address);
         return copy(phase, nodes, newAddresses);

@@ -32,12 +32,12 @@ final class LabStatusFormatter {
 
     static String toTable(LabStatus status) {
         var text = new StringBuilder("Lab: " + status.name() + "\n");
-        var format = "  %-10s %-8s %-10s %-8s %-24s %s%n";
-        text.append(format.formatted("NODE", "ROLE", "STATE", "LINK", "API", "").stripTrailing());
+        var rowFormat = "  %-10s %-8s %-10s %-8s %-24s %s%n";
+        text.append(rowFormat.formatted("NODE", "ROLE", "STATE", "LINK", "API", "").stripTrailing());
         for (var node : status.nodes()) {
             text.append('\n')
                     .append(
-                            format.formatted(
+                            rowFormat.formatted(
                                             node.name(),
                                             node.role(),
                                             node.state().label(),

@@ -60,12 +60,12 @@ final class LabStore {
         return home;
     }
 
-    Path directory(String lab) {
+    Path labDirectory(String lab) {
         return home.resolve(lab);
     }
 
     Path nodeDirectory(String lab, String node) {
-        return directory(lab).resolve(node);
+        return labDirectory(lab).resolve(node);
     }
 
     /**
@@ -119,7 +119,7 @@ final class LabStore {
 
     /** Returns empty if the lab's state file is missing or corrupt. */
     Optional<LabState> read(String lab) {
-        return read(directory(lab));
+        return read(labDirectory(lab));
     }
 
     static Optional<LabState> read(Path directory) {
@@ -138,7 +138,7 @@ final class LabStore {
 
     void write(LabState state) {
         try {
-            var directory = Files.createDirectories(directory(state.name()));
+            var directory = Files.createDirectories(labDirectory(state.name()));
             var tempFile = directory.resolve("lab.json.new");
             Files.writeString(tempFile, JSON.writeValueAsString(state));
             Files.move(

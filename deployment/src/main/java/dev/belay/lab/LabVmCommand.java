@@ -21,7 +21,7 @@ final class LabVmCommand implements Callable<Integer> {
     @Mixin private CommonOptions options = new CommonOptions();
 
     @Parameters(paramLabel = "VM", description = "VM name.")
-    private String vm = "";
+    private String vmName = "";
 
     @Option(
             names = "--level",
@@ -91,7 +91,7 @@ final class LabVmCommand implements Callable<Integer> {
             throw new LabUsageException("--fast-path cannot be used at level system");
         }
         var testVm =
-                TestVm.of(vm)
+                TestVm.of(vmName)
                         .withLevel(level)
                         .withMemoryMib(memoryMib)
                         .withFastPath(fastPath)

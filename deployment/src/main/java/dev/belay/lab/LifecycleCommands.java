@@ -209,11 +209,11 @@ final class LifecycleCommands {
         @Override
         public Integer call() {
             var lab = common.openLab();
-            var log = lab.logFile(node.name);
+            var logFile = lab.logFile(node.name);
             var lastLines = lab.lastLogLines(node.name, lines);
-            var json = common.newJsonObject().put("node", node.name).put("file", log.toString());
+            var json = common.newJsonObject().put("node", node.name).put("file", logFile.toString());
             lastLines.forEach(json.putArray("lines")::add);
-            return common.print(json, String.join("\n", lastLines) + "\n(" + log + ")");
+            return common.print(json, String.join("\n", lastLines) + "\n(" + logFile + ")");
         }
     }
 

@@ -58,7 +58,7 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
                         quoted(LabPlan.gateway(lab.number())),
                         fenceAgentSettings(),
                         quoted(System.getenv().getOrDefault("BELAY_ACCEL", "tcg")),
-                        quoted(selfTestDirectory()),
+                        quoted(selfTestCacheDirectory()),
                         lab.settings());
     }
 
@@ -83,7 +83,7 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
      * Returns the directory in which nodes cache the results ("proofs") of their lockstep
      * self-test. The directory is outside the lab, so that later labs reuse the results.
      */
-    private static String selfTestDirectory() {
+    private static String selfTestCacheDirectory() {
         var cache = System.getenv("BELAY_CACHE");
         var directory =
                 cache == null || cache.isBlank()
@@ -93,7 +93,7 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
     }
 
     private String fenceAgentSettings() {
-        if (lab.fence() == FenceBehavior.OFF) {
+        if (lab.fenceBehavior() == FenceBehavior.OFF) {
             return "    # none";
         }
         return lab.nodes().stream()
@@ -102,8 +102,8 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
                         "    %s { program = %s, timeout = 5s, options { behaviour = %s, namespace = %s, folder = %s } }"
                                 .formatted(
                                         node.name(),
-                                        quoted(files.fenceAgentPath(lab.fence()).toString()),
-                                        lab.fence().label(),
+                                        quoted(files.fenceAgentPath(lab.fenceBehavior()).toString()),
+                                        lab.fenceBehavior().label(),
                                         quoted(LabPlan.namespace(lab.name(), node.name())),
                                         quoted(files.directoryOfOtherNode(node.name()).toString())))
                 .collect(joining("\n"));

@@ -35,8 +35,8 @@ record NodeFiles(Path directory) {
     private static final String SUPERVISOR_SCRIPT = "supervise.sh";
     private static final String FENCE_AGENT_SCRIPT = "fence.sh";
     private static final String FAKE_SYSTEMCTL = "systemctl";
-    private static final String CLOCK_SOURCE = "clock.c";
-    private static final String CLOCK_LIBRARY = "clock.so";
+    private static final String FAKE_CLOCK_SOURCE = "clock.c";
+    private static final String FAKE_CLOCK_LIBRARY = "clock.so";
     private static final int MAX_LAUNCH_POLLS = 3000;
 
     /** Tuned for low memory use, fast startup and no JVM warnings. */
@@ -250,19 +250,19 @@ record NodeFiles(Path directory) {
      * compiler.
      */
     private static Path prebuiltClockLibrary() {
-        return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(CLOCK_LIBRARY);
+        return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(FAKE_CLOCK_LIBRARY);
     }
 
     /** Gives the node an adjustable wall clock, effective at its next start. */
     void installFakeClock() {
-        var library = directory.resolve(CLOCK_LIBRARY);
+        var library = directory.resolve(FAKE_CLOCK_LIBRARY);
         var prebuilt = prebuiltClockLibrary();
         try {
             Files.createDirectories(directory);
             if (Files.exists(prebuilt)) {
                 Files.copy(prebuilt, library, StandardCopyOption.REPLACE_EXISTING);
             } else {
-                installResource(CLOCK_SOURCE);
+                installResource(FAKE_CLOCK_SOURCE);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -275,7 +275,7 @@ record NodeFiles(Path directory) {
                     "-O2",
                     "-o",
                     library.toString(),
-                    directory.resolve(CLOCK_SOURCE).toString(),
+                    directory.resolve(FAKE_CLOCK_SOURCE).toString(),
                     "-ldl");
         }
         setClockOffset(Duration.ZERO);

@@ -34,11 +34,11 @@ final class Shell {
     static String runWithInput(String input, String... args) {
         var result = tryRun(input, args);
         if (!result.isOk()) {
-            var script = input.isBlank() ? "" : " <<<\n" + input.strip() + "\n";
+            var inputSuffix = input.isBlank() ? "" : " <<<\n" + input.strip() + "\n";
             throw new LabException(
                     "`"
                             + String.join(" ", args)
-                            + script
+                            + inputSuffix
                             + "` failed with exit code "
                             + result.exitCode
                             + ": "
@@ -52,9 +52,9 @@ final class Shell {
         try {
             var out = new ByteArrayOutputStream();
             var tool = Tool.of(List.of(args)).withOutputReader(stream -> stream.transferTo(out));
-            var running = tool.withInput(input).start();
-            if (!running.process().waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                running.process().destroyForcibly();
+            var runningTool = tool.withInput(input).start();
+            if (!runningTool.process().waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                runningTool.process().destroyForcibly();
                 throw new LabException(
                         "`"
                                 + String.join(" ", args)
@@ -62,7 +62,7 @@ final class Shell {
                                 + TIMEOUT_SECONDS
                                 + " s");
             }
-            var result = running.awaitResult();
+            var result = runningTool.awaitResult();
             return new Result(result.status(), out.toString(UTF_8), result.output());
         } catch (IOException e) {
             throw new LabException("cannot run `" + args[0] + "`: " + e.getMessage(), e);

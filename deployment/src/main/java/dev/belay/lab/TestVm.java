@@ -152,19 +152,19 @@ public record TestVm(
         return sharedDirectory.resolve(name + "-data.img");
     }
 
-    private static String bootFile(LabState lab, String variable) {
-        var configured = System.getenv(variable);
+    private static String bootFile(LabState lab, String envVariable) {
+        var configured = System.getenv(envVariable);
         var path =
                 configured == null || configured.isBlank()
-                        ? lab.environment().get(variable)
+                        ? lab.environment().get(envVariable)
                         : configured;
         if (path == null || path.isBlank()) {
             throw new LabException(
-                    variable
+                    envVariable
                             + " is not set; it must point to a test guest boot file (`./belay lab` sets it)");
         }
         if (!Files.isReadable(Path.of(path))) {
-            throw new LabException(variable + " does not point to a readable file: " + path);
+            throw new LabException(envVariable + " does not point to a readable file: " + path);
         }
         return path;
     }

@@ -181,10 +181,10 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                     CompletableFuture.supplyAsync(
                             () -> lab.repair("alpha", Component.DISK),
                             ComponentFaultTest::runOnDaemonThread);
-            var repaired = new ArrayList<>(lab.repair("alpha", Component.DISK));
-            repaired.addAll(concurrentRepair.join());
+            var repairedFaults = new ArrayList<>(lab.repair("alpha", Component.DISK));
+            repairedFaults.addAll(concurrentRepair.join());
 
-            assertThat(repaired).containsExactly(ComponentFault.DISK_READ_ONLY);
+            assertThat(repairedFaults).containsExactly(ComponentFault.DISK_READ_ONLY);
             assertThat(runOnAlpha(lab, "head -c 1 " + testFile(lab))).isEqualTo("a");
         }
     }
@@ -237,7 +237,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         command.addAll(javaCommand("dev.belay.lab.BoundLab"));
         command.addAll(List.of(home.toString(), LAB_NAME));
         command.addAll(fakeNodeCommand());
-        var process =
+        var labOwnerProcess =
                 new ProcessBuilder(command)
                         .redirectErrorStream(true)
                         .redirectOutput(home.resolve("log").toFile())
@@ -254,7 +254,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             // consider the lab abandoned and remove it at the same time.
             lab.down();
         } finally {
-            process.destroyForcibly().waitFor();
+            labOwnerProcess.destroyForcibly().waitFor();
         }
     }
 
@@ -312,9 +312,9 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
             awaitCondition(() -> !lab.processIds("alpha").isEmpty());
             assertThat(LabApi.isListening(lab.apiUri("alpha"))).isFalse();
-            var alpha = lab.status().nodes().getFirst();
-            assertThat(alpha.state()).isEqualTo(State.NOT_READY);
-            assertThat(alpha.faults()).containsExactly(fault);
+            var alphaStatus = lab.status().nodes().getFirst();
+            assertThat(alphaStatus.state()).isEqualTo(State.NOT_READY);
+            assertThat(alphaStatus.faults()).containsExactly(fault);
 
             lab.cutPower("alpha");
             lab.repair("alpha", Component.UPLINK);

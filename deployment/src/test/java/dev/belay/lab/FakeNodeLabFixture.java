@@ -87,11 +87,11 @@ abstract class FakeNodeLabFixture {
     }
 
     static void awaitCondition(BooleanSupplier condition) {
-        var deadline = System.nanoTime() + TIMEOUT.toNanos();
+        var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
             assertThat(System.nanoTime())
                     .as("condition is met before the deadline")
-                    .isLessThan(deadline);
+                    .isLessThan(deadlineNanos);
             Shell.sleep(50);
         }
     }

@@ -139,19 +139,19 @@ class LabFaultTest extends FakeNodeLabFixture {
     }
 
     @Test
-    void healRemovesBandwidthLimit() {
+    void healNetworkRemovesBandwidthLimit() {
         try (var lab = Lab.up(options(LAB_NAME))) {
             lab.limitBandwidth("alpha", 1);
-            assertThat(rateLimits(lab)).hasSize(2).allMatch(limit -> limit.contains("rate 1Mbit"));
+            assertThat(rateLimitsOnAlphaLink(lab)).hasSize(2).allMatch(limit -> limit.contains("rate 1Mbit"));
 
             lab.healNetwork("alpha");
 
-            assertThat(rateLimits(lab)).isEmpty();
+            assertThat(rateLimitsOnAlphaLink(lab)).isEmpty();
         }
     }
 
     /** Returns the limits at both ends of alpha's cluster link. */
-    private static List<String> rateLimits(Lab lab) {
+    private static List<String> rateLimitsOnAlphaLink(Lab lab) {
         return Stream.of(lab.namespace("alpha"), lab.switchNamespace())
                 .flatMap(namespace -> Shell.run("tc", "-n", namespace, "qdisc", "show").lines())
                 .filter(qdisc -> qdisc.contains("tbf"))
@@ -221,7 +221,7 @@ class LabFaultTest extends FakeNodeLabFixture {
         try (var lab = Lab.up(options(LAB_NAME))) {
             var flapping =
                     CompletableFuture.runAsync(
-                            () -> lab.flap("alpha", Duration.ofSeconds(2), Duration.ofSeconds(11)),
+                            () -> lab.flapNetwork("alpha", Duration.ofSeconds(2), Duration.ofSeconds(11)),
                             Thread::startVirtualThread);
             awaitCondition(() -> alphaLink(lab) == Link.CUT);
             awaitCondition(() -> alphaLink(lab) == Link.UP);

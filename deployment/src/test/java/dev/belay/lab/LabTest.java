@@ -43,7 +43,7 @@ class LabTest extends FakeNodeLabFixture {
     }
 
     @Test
-    void labsGetDistinctSubnetsEvenInDifferentDirectories() {
+    void labsGetDistinctSubnetsEvenWithDifferentHomeDirectories() {
         var otherHome = home.resolve("elsewhere");
         try (var firstLab = Lab.up(options(LAB_NAME));
                 var secondLab = Lab.up(options(LAB_NAME + "-2"));

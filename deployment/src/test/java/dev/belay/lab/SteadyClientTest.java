@@ -30,7 +30,7 @@ class SteadyClientTest {
                     .until(() -> client.stats().longestWait().compareTo(minWait) > 0);
             assertThat(client.stats().replyCount()).isZero();
 
-            Thread.ofVirtual().start(() -> echo(serverSideSocket));
+            Thread.ofVirtual().start(() -> echoWithSequenceNumbers(serverSideSocket));
             var stats = client.awaitMoreReplies();
 
             assertThat(stats.isErrorFree()).isTrue();
@@ -39,7 +39,7 @@ class SteadyClientTest {
         }
     }
 
-    private static void echo(Socket serverSideSocket) {
+    private static void echoWithSequenceNumbers(Socket serverSideSocket) {
         try (var in =
                 new BufferedReader(
                         new InputStreamReader(

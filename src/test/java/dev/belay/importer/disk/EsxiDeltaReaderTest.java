@@ -3,7 +3,7 @@ package dev.belay.importer.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.bench.EsxiSnapshot;
+import dev.belay.bench.EsxiSnapshotFormat;
 import dev.belay.importer.ImportException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -20,15 +20,15 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests {@link EsxiDeltaReader} with each delta file format. The test lives outside the reader's
- * module, because it needs the benchmarks' {@link EsxiSnapshot} to write the files.
+ * module, because it needs the benchmarks' {@link EsxiSnapshotFormat} to write the files.
  */
 class EsxiDeltaReaderTest {
     private static final int DISK_BYTES = 3 << 20;
 
     private final Random random = new Random(1);
-    private final Map<Long, byte[]> changes = EsxiSnapshot.randomChanges(random, DISK_BYTES, 80);
+    private final Map<Long, byte[]> changes = EsxiSnapshotFormat.randomChanges(random, DISK_BYTES, 80);
 
-    private FileChannel writeAndOpenDeltaFile(EsxiSnapshot format, Path directory)
+    private FileChannel writeAndOpenDeltaFile(EsxiSnapshotFormat format, Path directory)
             throws IOException {
         format.write(directory, "base", DISK_BYTES, changes);
         return FileChannel.open(
@@ -43,11 +43,11 @@ class EsxiDeltaReaderTest {
 
     @ParameterizedTest
     @EnumSource
-    void copiesOnlyChangedBlocks(EsxiSnapshot format, @TempDir Path directory) throws IOException {
+    void copiesOnlyChangedBlocks(EsxiSnapshotFormat format, @TempDir Path directory) throws IOException {
         var expected = new byte[DISK_BYTES];
         Arrays.fill(expected, (byte) 7);
         var actual = expected.clone();
-        changes.put(0L, new byte[EsxiSnapshot.BLOCK_BYTES]);
+        changes.put(0L, new byte[EsxiSnapshotFormat.BLOCK_BYTES]);
         changes.forEach((offset, block) ->
                 System.arraycopy(block, 0, expected, offset.intValue(), block.length));
 
@@ -63,7 +63,7 @@ class EsxiDeltaReaderTest {
 
     @ParameterizedTest
     @EnumSource
-    void rejectsFileTruncatedByOneByte(EsxiSnapshot format, @TempDir Path directory)
+    void rejectsFileTruncatedByOneByte(EsxiSnapshotFormat format, @TempDir Path directory)
             throws IOException {
         try (var file = writeAndOpenDeltaFile(format, directory)) {
             file.truncate(file.size() - 1);
@@ -75,7 +75,7 @@ class EsxiDeltaReaderTest {
 
     @ParameterizedTest
     @EnumSource
-    void readsOrRejectsCorruptMetadataWithoutCrashing(EsxiSnapshot format, @TempDir Path directory)
+    void corruptMetadataNeverCrashesReader(EsxiSnapshotFormat format, @TempDir Path directory)
             throws IOException {
         int rejectedCount = 0;
         try (var file = writeAndOpenDeltaFile(format, directory)) {

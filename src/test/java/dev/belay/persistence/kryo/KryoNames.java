@@ -72,7 +72,7 @@ public final class KryoNames implements KryoTypes.Registry {
         var positions =
                 extensibleLayoutPrefixes.containsKey(type)
                         ? IntStream.range(0, components.length)
-                        : IntStream.of(RecordLayout.of(type).positionsInNameOrder());
+                        : IntStream.of(RecordLayout.of(type).positionsInWireNameOrder());
         return extensibleLayoutPrefixes.getOrDefault(type, "")
                 + positions
                         .mapToObj(position -> describeComponent(components[position], position))

@@ -58,7 +58,7 @@ public final class NodeProcess {
         this.process = process;
     }
 
-    static NodeProcess start(String name, Path config, Path logFile) {
+    static NodeProcess start(String name, Path configFile, Path logFile) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(JVM_OPTIONS);
@@ -67,7 +67,7 @@ public final class NodeProcess {
                 System.getProperty(
                         "surefire.test.class.path", System.getProperty("java.class.path")));
         command.add(SimulatedNode.class.getName());
-        command.add(config.toString());
+        command.add(configFile.toString());
         try {
             var node =
                     new NodeProcess(new ProcessBuilder(command).redirectErrorStream(true).start());
@@ -79,11 +79,11 @@ public final class NodeProcess {
     }
 
     private void readOutput(Path logFile) {
-        try (var lines = new BufferedReader(process.inputReader(StandardCharsets.UTF_8));
+        try (var reader = new BufferedReader(process.inputReader(StandardCharsets.UTF_8));
                 var logWriter =
                         Files.newBufferedWriter(
                                 logFile, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
-            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+            for (var line = reader.readLine(); line != null; line = reader.readLine()) {
                 if (!enqueueIfReply(line)) {
                     logWriter.write(line);
                     logWriter.newLine();
@@ -109,7 +109,7 @@ public final class NodeProcess {
      * Returns the names of the VMs whose supervisor actor (coordinator) runs on this node. The set
      * is empty if the node is starting or has exited.
      */
-    public Set<String> supervisedVms() {
+    public Set<String> coordinatedVms() {
         return process.isAlive()
                 ? Stream.of(query(Statistic.COORDINATED_VMS).split(" ", -1))
                         .filter(name -> !name.isEmpty())

@@ -37,7 +37,7 @@ public final class ScaleMeasurement {
      *
      * @param serverCpuPercent the higher CPU usage of the two servers
      * @param heapMiB the witness's heap usage after a garbage collection
-     * @param createTime the time to create one VM
+     * @param creationTimePerVm the time to create one VM
      * @param listTime the time to list all VMs
      * @param witnessRestartTime the time from killing the witness until it is ready again
      * @param entityRecoveryTime the time from killing the witness until the entities of all running
@@ -48,11 +48,11 @@ public final class ScaleMeasurement {
      */
     public record Costs(
             int vmCount,
-            int runningVms,
+            int runningVmCount,
             double witnessCpuPercent,
             double serverCpuPercent,
             double heapMiB,
-            Duration createTime,
+            Duration creationTimePerVm,
             Duration listTime,
             Duration witnessRestartTime,
             Duration entityRecoveryTime,
@@ -82,7 +82,7 @@ public final class ScaleMeasurement {
     private Costs measure() {
         int runningVmCount = Math.min(MAX_RUNNING_VMS, plan.vmCount());
         plan.progress().accept("creating %d VMs".formatted(plan.vmCount()));
-        var createTime =
+        var creationTimePerVm =
                 measureDuration(
                                 () -> {
                                     vms.create(plan.vmCount() - runningVmCount, false);
@@ -106,7 +106,7 @@ public final class ScaleMeasurement {
                 cpuPercentPerNode.getLast(),
                 Math.max(cpuPercentPerNode.getFirst(), cpuPercentPerNode.get(1)),
                 heapMiB,
-                createTime,
+                creationTimePerVm,
                 listTime,
                 restart.timeToReady(),
                 restart.entityRecoveryTime(),
@@ -135,7 +135,7 @@ public final class ScaleMeasurement {
         cluster.killNode(SimulatedCluster.WITNESS);
         cluster.startNode(SimulatedCluster.WITNESS);
         SimulatedCluster.await(
-                "coordinators", () -> cluster.vmsWithEntity().containsAll(runningVmNames));
+                "coordinators", () -> cluster.vmsWithRunningSupervisor().containsAll(runningVmNames));
         var entityRecoveryTime = Duration.ofNanos(System.nanoTime() - startNanos);
         cluster.awaitReady();
         return new Restart(Duration.ofNanos(System.nanoTime() - startNanos), entityRecoveryTime);

@@ -126,9 +126,9 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     /** Returns the names of the VMs whose supervising actor is running on some node. */
-    public Set<String> vmsWithEntity() {
+    public Set<String> vmsWithRunningSupervisor() {
         var vms = new HashSet<String>();
-        nodes.values().forEach(node -> vms.addAll(node.supervisedVms()));
+        nodes.values().forEach(node -> vms.addAll(node.coordinatedVms()));
         return vms;
     }
 

@@ -283,7 +283,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public boolean isJobRunning(DiskJob job) {
+    public boolean isDiskJobRunning(DiskJob job) {
         return false;
     }
 

@@ -31,15 +31,15 @@ public final class SimulatedNode {
         /** The space-separated names of the VMs whose supervisors run on this node. */
         COORDINATED_VMS("DECIDED");
 
-        private final String label;
+        private final String queryKeyword;
 
-        Statistic(String label) {
-            this.label = label;
+        Statistic(String queryKeyword) {
+            this.queryKeyword = queryKeyword;
         }
 
         static Statistic parse(String text) {
             return Arrays.stream(values())
-                    .filter(statistic -> statistic.label.equals(text))
+                    .filter(statistic -> statistic.queryKeyword.equals(text))
                     .findFirst()
                     .orElseThrow(
                             () -> new IllegalArgumentException("Unknown statistic '" + text + "'"));
@@ -47,7 +47,7 @@ public final class SimulatedNode {
 
         @Override
         public String toString() {
-            return label;
+            return queryKeyword;
         }
     }
 

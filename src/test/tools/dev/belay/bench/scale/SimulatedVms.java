@@ -26,7 +26,7 @@ public final class SimulatedVms {
             var results =
                     executor.invokeAll(
                             IntStream.range(createdCount, createdCount + count)
-                                    .<Callable<Object>>mapToObj(i -> () -> createOne(i, start))
+                                    .<Callable<Object>>mapToObj(i -> () -> createVm(i, start))
                                     .toList());
             for (var result : results) {
                 result.get();
@@ -53,7 +53,7 @@ public final class SimulatedVms {
      * Creates one VM, with retries. The query parameter {@code ifMissing} makes a retry safe if an
      * earlier request succeeded despite a timeout.
      */
-    private Object createOne(int number, boolean start) {
+    private Object createVm(int number, boolean start) {
         var spec =
                 """
                 {"name": "simulated-%d", "memoryMiB": 16, "kernel": "/simulated", "initrd": "/simulated"}

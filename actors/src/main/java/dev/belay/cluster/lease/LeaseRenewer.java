@@ -139,8 +139,8 @@ public final class LeaseRenewer implements AutoCloseable {
      * Returns the deadline that results from a successful request: one lease duration after the
      * request was sent (safety.md 8).
      */
-    public long deadlineFor(long sentNanos) {
-        return sentNanos + leaseDuration.toNanos();
+    public long deadlineFor(long sentAtNanos) {
+        return sentAtNanos + leaseDuration.toNanos();
     }
 
     /**
@@ -182,13 +182,13 @@ public final class LeaseRenewer implements AutoCloseable {
             return;
         }
         inFlight.incrementAndGet();
-        long sentNanos = bootClock.getAsLong();
+        long sentAtNanos = bootClock.getAsLong();
         try {
             var response = authority.renew(server, incarnation).toCompletableFuture();
             // The lease period starts at sentNanos, no matter how late the response arrives.
             var _ =
                     response.whenComplete((verdict, failure) ->
-                            onResponse(incarnation, sentNanos, verdict, failure));
+                            onResponse(incarnation, sentAtNanos, verdict, failure));
             var _ =
                     response.copy()
                             .orTimeout(IN_FLIGHT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
@@ -201,7 +201,7 @@ public final class LeaseRenewer implements AutoCloseable {
 
     private synchronized void onResponse(
             Incarnation incarnation,
-            long sentNanos,
+            long sentAtNanos,
             LeaseAuthority.@org.jspecify.annotations.Nullable Verdict verdict,
             @org.jspecify.annotations.Nullable Throwable failure) {
         if (failure != null || verdict == null) {
@@ -212,13 +212,13 @@ public final class LeaseRenewer implements AutoCloseable {
                     String.valueOf(failure));
             return;
         }
-        if (!incarnation.equals(heldIncarnation) || sentNanos < ignoreBeforeNanos) {
+        if (!incarnation.equals(heldIncarnation) || sentAtNanos < ignoreBeforeNanos) {
             return;
         }
         switch (verdict) {
             case GRANTED -> {
-                long deadline = sentNanos + leaseDuration.toNanos();
-                renewalLatency.add(Duration.ofNanos(bootClock.getAsLong() - sentNanos));
+                long deadline = sentAtNanos + leaseDuration.toNanos();
+                renewalLatency.add(Duration.ofNanos(bootClock.getAsLong() - sentAtNanos));
                 if (validUntilNanos == Long.MIN_VALUE) {
                     LOG.info("lease for {}{} granted", server, incarnation);
                 }

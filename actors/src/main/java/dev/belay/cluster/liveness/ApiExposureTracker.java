@@ -29,8 +29,8 @@ public final class ApiExposureTracker extends PeerPoller<Boolean> {
      * Returns whether the node's API is open, or empty if the node is unreachable or its release
      * does not report this.
      */
-    public Optional<Boolean> isApiOpenToAll(ServerName node) {
-        return node.equals(nodeDirectory.self()) ? Optional.of(localApiOpen) : cached(node);
+    public Optional<Boolean> isApiOpen(ServerName node) {
+        return node.equals(nodeDirectory.self()) ? Optional.of(localApiOpen) : cachedValue(node);
     }
 
     @Override

@@ -72,10 +72,10 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         }
         if (System.nanoTime() - fallbackAtNanos >= 0) {
             for (var voter : otherVoters()) {
-                requests.add(requestAsync(voter, server, incarnation));
+                requests.add(renewViaVoterAsync(voter, server, incarnation));
             }
         }
-        return firstSuccessful(requests);
+        return firstVerdict(requests);
     }
 
     private List<NodeDirectory.Node> otherVoters() {
@@ -89,14 +89,14 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         return verdict;
     }
 
-    private CompletionStage<Verdict> requestAsync(
+    private CompletionStage<Verdict> renewViaVoterAsync(
             NodeDirectory.Node voter, ServerName server, Incarnation incarnation) {
         var verdict = new CompletableFuture<Verdict>();
         LivenessPort.startThread(
                 "renew-at-" + voter.name(),
                 () -> {
                     try {
-                        verdict.complete(requestBlocking(voter, server, incarnation));
+                        verdict.complete(renewViaVoter(voter, server, incarnation));
                     } catch (IOException | RuntimeException e) {
                         verdict.completeExceptionally(e);
                     }
@@ -104,7 +104,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         return verdict;
     }
 
-    private Verdict requestBlocking(
+    private Verdict renewViaVoter(
             NodeDirectory.Node voter, ServerName server, Incarnation incarnation)
             throws IOException {
         try (var connection = new Socket()) {
@@ -131,7 +131,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     /**
      * Returns a stage that completes with the first verdict, and fails only if all requests fail.
      */
-    private static CompletionStage<Verdict> firstSuccessful(
+    private static CompletionStage<Verdict> firstVerdict(
             List<CompletionStage<Verdict>> requests) {
         var result = new CompletableFuture<Verdict>();
         if (requests.isEmpty()) {

@@ -90,10 +90,10 @@ public final class LivenessPort implements AutoCloseable {
      * The reply to a status request ({@code look}).
      *
      * @param runId distinguishes successive processes of the same node
-     * @param leaseMillis the remaining lease time, or 0 if the node has no valid lease
+     * @param remainingLeaseMillis the remaining lease time, or 0 if the node has no valid lease
      */
     public record StatusReply(
-            ServerName name, String runId, Incarnation incarnation, long leaseMillis) {
+            ServerName name, String runId, Incarnation incarnation, long remainingLeaseMillis) {
         String toLine() {
             // String.format is too slow for a reply that is sent several times per second.
             return PROTOCOL
@@ -104,7 +104,7 @@ public final class LivenessPort implements AutoCloseable {
                     + " "
                     + incarnation.value()
                     + " "
-                    + leaseMillis;
+                    + remainingLeaseMillis;
         }
 
         /** Parses the output of {@link #toLine}, and returns null for any other input. */
@@ -236,8 +236,8 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     /** Sets whether this node reports that its API accepts unauthenticated requests. */
-    public void setApiOpenToAll(boolean open) {
-        register(API_ACCESS_REQUEST, _ -> open ? API_OPEN_REPLY : API_PROTECTED_REPLY);
+    public void setApiOpenToAll(boolean isOpenToAll) {
+        register(API_ACCESS_REQUEST, _ -> isOpenToAll ? API_OPEN_REPLY : API_PROTECTED_REPLY);
     }
 
     /**
@@ -314,8 +314,8 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     private String onRequest(String line) {
-        var command = line.substring(0, line.indexOf(' ', PROTOCOL.length() + 1) + 1);
-        var handler = handlers.get(handlers.containsKey(line) ? line : command);
+        var commandPrefix = line.substring(0, line.indexOf(' ', PROTOCOL.length() + 1) + 1);
+        var handler = handlers.get(handlers.containsKey(line) ? line : commandPrefix);
         return handler == null ? USAGE_REPLY : handler.apply(line);
     }
 

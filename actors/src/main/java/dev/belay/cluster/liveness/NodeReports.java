@@ -31,7 +31,7 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
     public Optional<NodeReport> reportOf(ServerName node) {
         return node.equals(nodeDirectory.self())
                 ? Optional.of(localReport.get())
-                : cached(node)
+                : cachedValue(node)
                         .filter(received -> !received.receivedAt().isOlderThan(RETENTION))
                         .map(ReceivedReport::report);
     }

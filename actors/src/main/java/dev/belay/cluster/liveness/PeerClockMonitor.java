@@ -33,18 +33,18 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
      * empty if the skew is negligible or the node is unreachable.
      */
     public Optional<Duration> clockSkew(ServerName node) {
-        return cached(node).filter(skew -> skew.abs().compareTo(SKEW_TOLERANCE) >= 0);
+        return cachedValue(node).filter(skew -> skew.abs().compareTo(SKEW_TOLERANCE) >= 0);
     }
 
     @Override
     Optional<Duration> onReply(ServerName peer, String reply, Duration roundTrip) {
         long midpointMillis = System.currentTimeMillis() - roundTrip.toMillis() / 2;
         return LivenessPort.TimeReply.parse(reply)
-                .map(time -> {
+                .map(timeReply -> {
                     disarmCountdown.start(
-                            time.disarmRemaining().periodNumber(),
-                            time.disarmRemaining().duration());
-                    var skew = Duration.ofMillis(time.clockMillis() - midpointMillis);
+                            timeReply.disarmRemaining().periodNumber(),
+                            timeReply.disarmRemaining().duration());
+                    var skew = Duration.ofMillis(timeReply.clockMillis() - midpointMillis);
                     warnOfNewSkew(peer, skew);
                     return skew;
                 });

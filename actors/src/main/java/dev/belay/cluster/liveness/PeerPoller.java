@@ -48,7 +48,7 @@ public abstract class PeerPoller<T> {
                 taskName, "query the other nodes", Duration.ZERO, () -> INTERVAL, this::pollAll);
     }
 
-    final Optional<T> cached(ServerName peer) {
+    final Optional<T> cachedValue(ServerName peer) {
         return Optional.ofNullable(cache.get(peer));
     }
 

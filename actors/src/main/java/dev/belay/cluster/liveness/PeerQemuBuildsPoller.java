@@ -37,18 +37,18 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
 
     @Override
     public boolean isUsableOnAllPeers(String build) {
-        return currentInventories().allMatch(inventory -> inventory.usableBuilds().contains(build));
+        return inventoriesOfCurrentServers().allMatch(inventory -> inventory.usableBuilds().contains(build));
     }
 
     @Override
     public boolean isRunningOnAnyPeer(String build) {
-        return currentInventories()
+        return inventoriesOfCurrentServers()
                 .anyMatch(inventory -> inventory.runningBuilds().contains(build));
     }
 
     /** Returns the inventories of the servers that are still in the cluster. */
-    private Stream<Inventory> currentInventories() {
-        return nodeDirectory.servers().stream().flatMap(node -> cached(node.name()).stream());
+    private Stream<Inventory> inventoriesOfCurrentServers() {
+        return nodeDirectory.servers().stream().flatMap(node -> cachedValue(node.name()).stream());
     }
 
     @Override

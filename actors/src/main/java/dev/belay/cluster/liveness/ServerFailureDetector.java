@@ -87,7 +87,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
      *
      * @param vanishedCount the number of servers that stopped responding at about the same time.
      *     The count includes {@code server} itself, and servers that have only just recovered.
-     * @param totalCount {@code vanishedCount} plus the number of responding servers
+     * @param vanishedOrRespondingCount {@code vanishedCount} plus the number of responding servers
      * @param processDead whether connections to the server's node process are refused
      * @param silentFor the time since anything was last received from the server
      */
@@ -95,7 +95,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             ServerName server,
             List<Evidence> evidence,
             int vanishedCount,
-            int totalCount,
+            int vanishedOrRespondingCount,
             boolean processDead,
             Duration silentFor)
             implements Notification {}
@@ -250,7 +250,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         status.filter(this::lacksLeaseDespiteQuorum).isPresent(),
                         now().monotonic());
                 status.ifPresent(
-                        reply -> notifyResponded(server, Optional.of(reply.incarnation())));
+                        reply -> notifyRespondedIfWatched(server, Optional.of(reply.incarnation())));
                 // Reread the heartbeat status after each probe, so that no verdict rests on stale
                 // heartbeats.
                 checkServers();
@@ -297,7 +297,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         model.updateBrokenLinks(
                 brokenLinkDetector.update(
                         observersByUnreachableNode(), responding, now().monotonic()));
-        directlyReachable.forEach(server -> notifyResponded(server, Optional.empty()));
+        directlyReachable.forEach(server -> notifyRespondedIfWatched(server, Optional.empty()));
         for (var server : nodeDirectory.servers()) {
             var name = server.name();
             updateLiveness(
@@ -321,11 +321,11 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         removedUids.keySet().removeAll(currentMembers.keySet());
         var now = now().monotonic();
         lastKnownAddresses.forEach((name, member) -> {
-            var missingSince =
+            var firstAbsentAt =
                     currentMembers.containsKey(name)
                             ? now
                             : absentSince.computeIfAbsent(name, _ -> now);
-            if (now.minus(missingSince).compareTo(REMOVAL_GRACE_PERIOD) > 0) {
+            if (now.minus(firstAbsentAt).compareTo(REMOVAL_GRACE_PERIOD) > 0) {
                 removedUids.put(name, member.longUid());
             }
         });
@@ -385,12 +385,12 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     private boolean lacksLeaseDespiteQuorum(LivenessPort.StatusReply status) {
-        return status.leaseMillis() == 0
+        return status.remainingLeaseMillis() == 0
                 && hasQuorum.getAsBoolean()
                 && model.server(status.name()).flatMap(ServerState::asLive).isPresent();
     }
 
-    private void notifyResponded(ServerName server, Optional<Incarnation> incarnation) {
+    private void notifyRespondedIfWatched(ServerName server, Optional<Incarnation> incarnation) {
         var listener = listeners.get(server);
         if (listener != null
                 && serversWatchedForResponse.contains(server)
@@ -429,15 +429,15 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                             "%s is responding but has had no lease for %d s"
                                     .formatted(server, timeouts.absenceTimeout().toSeconds())));
         }
-        var count =
+        var serverCounts =
                 VanishedServerCount.of(
                         server, livenessByServer, model.servers(), now, massFailureWindow);
         return Optional.of(
                 new ServerLost(
                         server,
                         evidence,
-                        count.vanished(),
-                        count.total(),
+                        serverCounts.vanished(),
+                        serverCounts.total(),
                         verdict instanceof ServerLiveness.Verdict.Lost lostVerdict
                                 && lostVerdict.isProcessDead(),
                         liveness.silenceDuration(now)));

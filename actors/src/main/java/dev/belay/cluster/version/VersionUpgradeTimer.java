@@ -21,14 +21,14 @@ public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     /**
      * Starts, keeps or resets the timer according to the current builds.
      *
-     * @param builds the builds of the nodes that are up
+     * @param buildsOfUpNodes the builds of the nodes that are up
      */
     public VersionUpgradeTimer update(
             int currentVersion,
             Collection<ServerName> nodes,
-            Map<ServerName, BuildVersion> builds,
+            Map<ServerName, BuildVersion> buildsOfUpNodes,
             Duration now) {
-        if (!blockingNodes(currentVersion, nodes, builds).isEmpty()) {
+        if (!blockingNodes(currentVersion, nodes, buildsOfUpNodes).isEmpty()) {
             return NOT_STARTED;
         }
         return supportedSince.isPresent() ? this : new VersionUpgradeTimer(Optional.of(now));
@@ -52,11 +52,11 @@ public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     public static List<ServerName> blockingNodes(
             int currentVersion,
             Collection<ServerName> nodes,
-            Map<ServerName, BuildVersion> builds) {
+            Map<ServerName, BuildVersion> buildsOfUpNodes) {
         return nodes.stream()
                 .filter(node ->
-                        !builds.containsKey(node)
-                                || builds.get(node).maxClusterVersion() <= currentVersion)
+                        !buildsOfUpNodes.containsKey(node)
+                                || buildsOfUpNodes.get(node).maxClusterVersion() <= currentVersion)
                 .toList();
     }
 }

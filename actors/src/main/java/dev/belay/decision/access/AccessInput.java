@@ -23,7 +23,7 @@ public sealed interface AccessInput {
             SecretHash invitation,
             SecretHash password,
             @WireName("from") String clientName,
-            @WireName("word") SecretHash sessionSecret)
+            @WireName("word") SecretHash sessionHash)
             implements AccessInput {}
 
     /**
@@ -36,16 +36,16 @@ public sealed interface AccessInput {
             String name,
             SecretHash password,
             @WireName("from") String clientName,
-            @WireName("word") SecretHash sessionSecret)
+            @WireName("word") SecretHash sessionHash)
             implements AccessInput {}
 
-    record LogOut(@WireName("word") SecretHash sessionSecret) implements AccessInput {}
+    record LogOut(@WireName("word") SecretHash sessionHash) implements AccessInput {}
 
     record IssueToken(
             String name,
             @WireName("may") Permissions permissions,
             @WireName("length") Duration lifetime,
-            @WireName("word") SecretHash secret)
+            @WireName("word") SecretHash secretHash)
             implements AccessInput {}
 
     record RemoveToken(String name) implements AccessInput {}
@@ -56,13 +56,13 @@ public sealed interface AccessInput {
     /**
      * Replaces a user's password and revokes their other sessions.
      *
-     * @param oldPassword the stored hash that was used to verify the old password
-     * @param sessionSecret identifies the session that stays valid
+     * @param oldPasswordHash the stored hash that was used to verify the old password
+     * @param sessionHash identifies the session that stays valid
      */
     record ChangePassword(
             String name,
-            @WireName("old") SecretHash oldPassword,
-            @WireName("password") SecretHash newPassword,
-            @WireName("word") SecretHash sessionSecret)
+            @WireName("old") SecretHash oldPasswordHash,
+            @WireName("password") SecretHash newPasswordHash,
+            @WireName("word") SecretHash sessionHash)
             implements AccessInput {}
 }

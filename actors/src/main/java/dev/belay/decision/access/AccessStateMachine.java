@@ -125,24 +125,24 @@ public final class AccessStateMachine {
         var user =
                 accounts.user(change.name())
                         .filter(account ->
-                                account.passwordHash().equals(Optional.of(change.oldPassword())));
+                                account.passwordHash().equals(Optional.of(change.oldPasswordHash())));
         if (user.isEmpty()) {
             return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
         }
         var logouts =
                 user.get().sessions().stream()
-                        .map(Credential::secret)
-                        .filter(sessionHash -> !sessionHash.equals(change.sessionSecret()))
+                        .map(Credential::secretHash)
+                        .filter(sessionHash -> !sessionHash.equals(change.sessionHash()))
                         .map(sessionHash -> new LoggedOut(at, change.name(), sessionHash));
         return accepted(
                 Stream.concat(
-                                Stream.of(new PasswordSet(at, change.name(), change.newPassword())),
+                                Stream.of(new PasswordSet(at, change.name(), change.newPasswordHash())),
                                 logouts)
                         .toArray(AccessEvent[]::new));
     }
 
     private static boolean containsSession(List<Credential> sessions, SecretHash sessionHash) {
-        return sessions.stream().anyMatch(session -> session.secret().equals(sessionHash));
+        return sessions.stream().anyMatch(session -> session.secretHash().equals(sessionHash));
     }
 
     private static Decision<AccessEvent, Void> issueToken(
@@ -164,7 +164,7 @@ public final class AccessStateMachine {
                                         at,
                                         new Credential(
                                                 request.name(),
-                                                request.secret(),
+                                                request.secretHash(),
                                                 at.plus(lifetime)),
                                         request.permissions())));
     }
@@ -250,7 +250,7 @@ public final class AccessStateMachine {
                                     user.withSessions(
                                             user.sessions().stream()
                                                     .filter(session ->
-                                                            !session.secret().equals(sessionHash))
+                                                            !session.secretHash().equals(sessionHash))
                                                     .toList()));
             case UserRemoved(_, var name) ->
                     new Accounts(

@@ -21,7 +21,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
     }
 
     /** A named secret that grants access until it expires. */
-    public record Credential(String name, SecretHash secret, @WireName("end") Instant expiresAt) {
+    public record Credential(String name, @WireName("secret") SecretHash secretHash, @WireName("end") Instant expiresAt) {
         boolean isValid(Instant now) {
             return expiresAt.isAfter(now);
         }
@@ -86,7 +86,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
                 .filter(user ->
                         user.invitation()
                                 .filter(credential ->
-                                        credential.secret().equals(codeHash)
+                                        credential.secretHash().equals(codeHash)
                                                 && credential.isValid(now))
                                 .isPresent())
                 .findFirst();
@@ -99,7 +99,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
     public Optional<Identity> authenticate(SecretHash secretHash, Instant now) {
         return Stream.concat(
                         tokens.stream()
-                                .filter(token -> token.credential().secret().equals(secretHash))
+                                .filter(token -> token.credential().secretHash().equals(secretHash))
                                 .map(token ->
                                         toIdentity(
                                                 token.credential(),
@@ -110,7 +110,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
                                 .flatMap(user ->
                                         user.sessions().stream()
                                                 .filter(session ->
-                                                        session.secret().equals(secretHash))
+                                                        session.secretHash().equals(secretHash))
                                                 .map(session ->
                                                         toIdentity(
                                                                 session,

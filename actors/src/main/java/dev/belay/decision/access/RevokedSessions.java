@@ -35,7 +35,7 @@ public record RevokedSessions(List<TokenSession> sessions) {
                         && !session.expiresAt().isAfter(sessions.getLast().expiresAt()));
     }
 
-    public RevokedSessions with(List<TokenSession> additions) {
+    public RevokedSessions withRevoked(List<TokenSession> additions) {
         return new RevokedSessions(
                 Stream.concat(sessions.stream(), additions.stream())
                         .distinct()
@@ -55,6 +55,6 @@ public record RevokedSessions(List<TokenSession> sessions) {
     }
 
     public RevokedSessions apply(SessionRevoked event) {
-        return with(List.of(event.session()));
+        return withRevoked(List.of(event.session()));
     }
 }

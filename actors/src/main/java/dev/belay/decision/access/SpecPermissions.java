@@ -92,7 +92,7 @@ public final class SpecPermissions {
                                 .flatMap(drive -> drive.image().stream())
                                 .filter(image -> !ClusterImage.isClusterImage(image))
                                 .map(image -> new HostResource("medium", image)),
-                        spec.boot().stream().flatMap(SpecPermissions::files))
+                        spec.kernelBoot().stream().flatMap(SpecPermissions::files))
                 .flatMap(files -> files)
                 .collect(toSet());
     }

@@ -124,7 +124,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
      * Compares the current problems with the tracked ones and determines which alerts are due.
      *
      * @param outcomeOf returns how a problem ended, or empty if it is not known to have ended (see
-     *     {@link AlertResolution#outcome})
+     *     {@link ResolutionChecker#outcome})
      */
     public Result update(
             List<Concern> concerns,

@@ -29,7 +29,7 @@ public record BackupPlan(
      * How late a backup may be before it counts as missed. The limit is long because a backup may
      * queue behind other backups and take hours.
      */
-    public static final Duration MISSED_AFTER = Duration.ofHours(12);
+    public static final Duration OVERDUE_AFTER = Duration.ofHours(12);
 
     /**
      * The delay before the first retry. It doubles with each failure, because every attempt may
@@ -140,6 +140,6 @@ public record BackupPlan(
 
     /** Returns whether the latest attempt failed or a backup is overdue. */
     public boolean needsAttention(Instant now) {
-        return lastFailure.isPresent() || now.isAfter(dueAt(now).plus(MISSED_AFTER));
+        return lastFailure.isPresent() || now.isAfter(dueAt(now).plus(OVERDUE_AFTER));
     }
 }

@@ -16,7 +16,7 @@ public sealed interface BackupPlanEvent extends JournalEvent {
      *
      * @param schedule empty if the schedule was removed
      */
-    record BackupsPlanned(
+    @WireName("BackupsPlanned") record BackupPlanChanged(
             Instant at, VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
             implements BackupPlanEvent {}
 

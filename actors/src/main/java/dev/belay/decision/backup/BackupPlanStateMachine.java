@@ -7,7 +7,7 @@ import static dev.belay.decision.Decision.unsupported;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.backup.BackupPlanEvent.BackupTried;
-import dev.belay.decision.backup.BackupPlanEvent.BackupsPlanned;
+import dev.belay.decision.backup.BackupPlanEvent.BackupPlanChanged;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
 import java.time.Instant;
@@ -42,7 +42,7 @@ public final class BackupPlanStateMachine {
                             "At most %d VMs can have scheduled backups. Remove another VM's schedule first"
                                     .formatted(MAX_PLANS));
             case PlanBackups(var vm, var schedule) ->
-                    accepted(new BackupsPlanned(at, vm, schedule));
+                    accepted(new BackupPlanChanged(at, vm, schedule));
             case BackupPlanInput.RecordBackup(var vm, var backup) ->
                     accepted(new BackupPlanEvent.BackupStored(at, vm, backup));
             case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.pending() ->
@@ -58,12 +58,12 @@ public final class BackupPlanStateMachine {
                                     .filter(plan -> plan.createdAt().equals(planCreatedAt))
                                     .isPresent()
                             ? accepted(
-                                    new BackupsPlanned(
+                                    new BackupPlanChanged(
                                             at, vm, state.find(vm).map(BackupPlan::schedule)))
                             : new Ignored<>("the schedule has changed");
-            case RecordAttempt report ->
-                    report.isNotYetRecordedIn(state)
-                            ? accepted(new BackupTried(at, report.vm(), report.attempt()))
+            case RecordAttempt command ->
+                    command.isNotYetRecordedIn(state)
+                            ? accepted(new BackupTried(at, command.vm(), command.attempt()))
                             : new Ignored<>("already recorded, or the schedule was removed");
         };
     }
@@ -71,7 +71,7 @@ public final class BackupPlanStateMachine {
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static BackupPlans apply(BackupPlans state, BackupPlanEvent event) {
         return switch (event) {
-            case BackupsPlanned(var at, var vm, var schedule) ->
+            case BackupPlanChanged(var at, var vm, var schedule) ->
                     state.withPlan(
                             vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
             case BackupPlanEvent.BackupStored _,

@@ -29,7 +29,7 @@ public final class CompleteDiskCopies {
             case VmState.Stopped s ->
                     s.vm().upToDateServers().stream()
                             .<BackupJob.Disks>map(server ->
-                                    new BackupJob.Offline(
+                                    new BackupJob.OfflineDisks(
                                             server,
                                             s.spec(),
                                             s.vm().diskHistory().withoutOrphanedDisks()))

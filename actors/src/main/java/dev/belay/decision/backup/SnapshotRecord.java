@@ -37,11 +37,11 @@ public record SnapshotRecord(
         return !error.isEmpty();
     }
 
-    public SnapshotRecord savedIn(ServerName server, String savedDirectory) {
+    public SnapshotRecord asSaved(ServerName server, String savedDirectory) {
         return new SnapshotRecord(id, vmId, name, created, server, savedDirectory, "");
     }
 
-    public SnapshotRecord failedWith(String cause) {
+    public SnapshotRecord asFailed(String cause) {
         var text = cause.substring(0, Math.min(cause.length(), MAX_ERROR_LENGTH));
         return new SnapshotRecord(
                 id, vmId, name, created, node, "", text.isEmpty() ? "Unknown error" : text);

@@ -31,26 +31,26 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
     }
 
     public QuorumStatus withResponding(ServerName node, boolean isResponding) {
-        var others = unresponsive.stream().filter(name -> !name.equals(node));
+        var otherUnresponsive = unresponsive.stream().filter(name -> !name.equals(node));
         return new QuorumStatus(
                 voters,
                 isResponding || !voters.contains(node)
-                        ? others.toList()
-                        : Stream.concat(others, Stream.of(node)).toList());
+                        ? otherUnresponsive.toList()
+                        : Stream.concat(otherUnresponsive, Stream.of(node)).toList());
     }
 
     /**
      * Returns false if losing the given node would leave no majority. Returns true for a node that
      * does not vote or is already unresponsive.
      */
-    public boolean canLose(ServerName node) {
+    public boolean canAffordToLose(ServerName node) {
         return !voters.contains(node)
                 || unresponsive.contains(node)
                 || 2 * (voters.size() - unresponsive.size() - 1) > voters.size();
     }
 
     public Optional<String> quorumLossWarning(ServerName node) {
-        return canLose(node)
+        return canAffordToLose(node)
                 ? Optional.empty()
                 : Optional.of(
                         "Losing %s would break quorum and pause all VMs, because %s."

@@ -178,15 +178,15 @@ public record Drill(
                     "Cannot run a drill while %s"
                             .formatted(cluster.view().disarmPeriod().get().describe()));
         }
-        var offlineNodes =
+        var offlineNodeNames =
                 cluster.nodes().stream()
                         .filter(other -> other.status().isLost())
                         .map(other -> other.name().value())
                         .collect(joining(" and "));
-        if (!offlineNodes.isEmpty()) {
+        if (!offlineNodeNames.isEmpty()) {
             return Optional.of(
                     "Cannot run a drill with %s offline: a drill tests one failure at a time"
-                            .formatted(offlineNodes));
+                            .formatted(offlineNodeNames));
         }
         return cluster.view()
                 .quorum()
@@ -234,12 +234,12 @@ public record Drill(
                 cluster.nodes().stream()
                         .filter(candidate -> candidate.name().equals(server))
                         .findFirst();
-        boolean isLost = node.filter(candidate -> !candidate.status().isLost()).isEmpty();
+        boolean isServerLost = node.filter(candidate -> !candidate.status().isLost()).isEmpty();
         return new Drill(
                 server,
                 startedAt,
-                isReconnected ? stageAfterIsolation(node, isLost, isTimedOut) : stage,
-                wasIsolationDetected || isLost,
+                isReconnected ? stageAfterIsolation(node, isServerLost, isTimedOut) : stage,
+                wasIsolationDetected || isServerLost,
                 stage == Stage.CUT
                         ? vmResults.stream()
                                 .map(vmResult -> measureIfSettled(vmResult, cluster, isReconnected))
@@ -248,8 +248,8 @@ public record Drill(
     }
 
     private static Stage stageAfterIsolation(
-            Optional<ObservedNode> node, boolean isLost, boolean isTimedOut) {
-        if (!isLost) {
+            Optional<ObservedNode> node, boolean isServerLost, boolean isTimedOut) {
+        if (!isServerLost) {
             return Stage.BACK;
         }
         return isTimedOut || node.filter(Drill::isPoweredOff).isPresent()
@@ -267,10 +267,10 @@ public record Drill(
      * check records its outcome.
      */
     private VmResult measureIfSettled(
-            VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
+            VmResult vmResult, ObservedCluster cluster, boolean hasIsolationEnded) {
         return findVm(vmResult.forecast().vm(), cluster.vms())
                 .filter(vmState -> vmResult.measurement().isEmpty() && vmState.vm().shouldRun())
-                .filter(vmState -> isFinalCheck || vmResult.isRunningWithout(vmState, server))
+                .filter(vmState -> hasIsolationEnded || vmResult.isRunningWithout(vmState, server))
                 .map(vmState -> vmResult.withMeasurement(vmResult.measure(vmState)))
                 .orElse(vmResult);
     }

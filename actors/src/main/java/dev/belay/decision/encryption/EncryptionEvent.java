@@ -20,7 +20,7 @@ public sealed interface EncryptionEvent extends JournalEvent {
     record NodeKeyPublished(Instant at, NodeKey key) implements EncryptionEvent {}
 
     @WireName("KeyRenewalAsked")
-    record KeyRenewalRequested(Instant at, ServerName node) implements EncryptionEvent {}
+    record KeyRotationRequested(Instant at, ServerName node) implements EncryptionEvent {}
 
     /** A node's public key was removed because the node lost its private key. */
     record NodeKeyForgotten(Instant at, ServerName node) implements EncryptionEvent {}

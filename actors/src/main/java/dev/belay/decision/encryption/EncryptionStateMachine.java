@@ -7,7 +7,7 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.encryption.EncryptionEvent.EncryptionConfigured;
-import dev.belay.decision.encryption.EncryptionEvent.KeyRenewalRequested;
+import dev.belay.decision.encryption.EncryptionEvent.KeyRotationRequested;
 import dev.belay.decision.encryption.EncryptionEvent.NodeKeyForgotten;
 import dev.belay.decision.encryption.EncryptionEvent.NodeKeyPublished;
 import dev.belay.decision.encryption.EncryptionEvent.PlaintextPortsClosed;
@@ -51,13 +51,13 @@ public final class EncryptionStateMachine {
                                 : List.of(keyForgotten),
                         List.of());
             }
-            case EncryptionInput.RenewKey(var node)
+            case EncryptionInput.RotateKey(var node)
                     when state.pendingRotations().contains(node)
                             || state.keyOf(node).flatMap(NodeKey::nextKey).isPresent() ->
                     new Ignored<>("already in progress");
-            case EncryptionInput.RenewKey(var node) when state.keyOf(node).isEmpty() ->
+            case EncryptionInput.RotateKey(var node) when state.keyOf(node).isEmpty() ->
                     conflict("%s has not published a key yet".formatted(node));
-            case EncryptionInput.RenewKey(var node) -> accepted(new KeyRenewalRequested(at, node));
+            case EncryptionInput.RotateKey(var node) -> accepted(new KeyRotationRequested(at, node));
             case EncryptionInput.EnableByDefault _ when state.version() > 0 ->
                     new Ignored<>("encryption already configured");
             case EncryptionInput.EnableByDefault _ -> accepted(new EncryptionConfigured(at, true));
@@ -133,7 +133,7 @@ public final class EncryptionStateMachine {
                             key.nextKey().isPresent()
                                     ? pendingRotationsWithout(state, key.node())
                                     : state.pendingRotations());
-            case KeyRenewalRequested(_, var node) ->
+            case KeyRotationRequested(_, var node) ->
                     new EncryptionState(
                             version,
                             state.enabled(),

@@ -54,11 +54,11 @@ public final class MembershipStateMachine {
                             : accepted(new ClusterFounded(at, founder));
             case MembershipInput _ when !members.isFounded() ->
                     conflict("The cluster is still being created. Try again in a moment");
-            case MembershipInput.Invite _ when members.nodes().size() >= MAX_NODES ->
+            case MembershipInput.CreateJoinToken _ when members.nodes().size() >= MAX_NODES ->
                     conflict(
                             "A cluster can have at most %d nodes. Create a second cluster"
                                     .formatted(MAX_NODES));
-            case MembershipInput.Invite _
+            case MembershipInput.CreateJoinToken _
                     when members.invitations().stream()
                                     .filter(invitation -> isUsable(invitation, at))
                                     .count()
@@ -66,7 +66,7 @@ public final class MembershipStateMachine {
                     conflict(
                             "There are already %d unused join tokens. Use one of them, or wait an hour for them to expire"
                                     .formatted(MAX_UNUSED_TOKENS));
-            case MembershipInput.Invite(var tokenHash) ->
+            case MembershipInput.CreateJoinToken(var tokenHash) ->
                     accepted(new JoinTokenCreated(at, tokenHash, at.plus(TOKEN_LIFETIME)));
             case MembershipInput.Join request -> onJoin(members, at, request);
             case MembershipInput.SetMaxVoters(var maxVoters)

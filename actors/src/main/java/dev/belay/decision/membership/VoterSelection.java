@@ -26,7 +26,7 @@ final class VoterSelection {
 
     private VoterSelection() {}
 
-    static Assignment assign(List<Member> nodes, long previouslyIssued, int maxVoters) {
+    static Assignment assign(List<Member> nodes, long raftIdsIssuedBefore, int maxVoters) {
         int voterCount =
                 nodes.size() < DEFAULT_VOTER_COUNT
                         ? 1
@@ -38,7 +38,7 @@ final class VoterSelection {
                         .thenComparing(node -> !node.hasVote()));
         var voterNames = ranked.stream().limit(voterCount).map(Member::name).collect(toSet());
         var updated = new ArrayList<Member>();
-        long raftIdsIssued = previouslyIssued;
+        long raftIdsIssued = raftIdsIssuedBefore;
         for (var node : nodes) {
             if (!voterNames.contains(node.name())) {
                 updated.add(node.withRaftId(""));

@@ -79,7 +79,7 @@ public sealed interface ReplicaCommand {
 
     /**
      * Takes a lockstep checkpoint before a planned handover to the secondary. The entity receives
-     * {@code HandOver} even if the checkpoint fails.
+     * {@code SwitchoverReady} even if the checkpoint fails.
      */
     record TakeCheckpoint(ReplicaId replicaId, ReplicaId secondary, boolean userRequested)
             implements ReplicaCommand {}

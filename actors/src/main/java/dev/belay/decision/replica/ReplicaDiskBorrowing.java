@@ -119,7 +119,7 @@ final class ReplicaDiskBorrowing {
         return Transition.of(
                 state.withPhase(running.withRole(new MigratingToDiskLender(diskLender, true))),
                 new ReplicaCommand.NotifyEntity(
-                        new VmInput.GuestSent(running.replicaId(), diskLender)));
+                        new VmInput.GuestMemorySent(running.replicaId(), diskLender)));
     }
 
     /**

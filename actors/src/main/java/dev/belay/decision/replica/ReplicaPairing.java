@@ -166,7 +166,7 @@ public final class ReplicaPairing {
 
     static Transition<ReplicaState, ReplicaCommand> onSyncProgressed(
             ReplicaState state, Running running, ReplicaInput.SyncProgressed progress) {
-        return isSyncing(running, progress.secondary())
+        return isSyncingTo(running, progress.secondary())
                 ? Transition.of(
                         state,
                         new NotifyEntity(
@@ -184,7 +184,7 @@ public final class ReplicaPairing {
                 && diskLender.equals(event.secondary())) {
             return ReplicaDiskBorrowing.onGuestMigrated(state, running, diskLender);
         }
-        return isSyncing(running, event.secondary())
+        return isSyncingTo(running, event.secondary())
                 ? Transition.of(
                         state.withPhase(running.withRole(new Primary(event.secondary()))),
                         new NotifyEntity(
@@ -202,7 +202,7 @@ public final class ReplicaPairing {
                     ? Transition.of(state)
                     : ReplicaDiskBorrowing.onMigrationFailed(state, running, failure);
         }
-        if (!isSyncing(running, secondary)) {
+        if (!isSyncingTo(running, secondary)) {
             return Transition.of(state);
         }
         if (!failure.rolledBack()) {
@@ -218,7 +218,7 @@ public final class ReplicaPairing {
                         new VmInput.SyncFailed(running.replicaId(), secondary, failure.reason())));
     }
 
-    private static boolean isSyncing(Running running, ReplicaId secondary) {
+    private static boolean isSyncingTo(Running running, ReplicaId secondary) {
         return (running.role() instanceof Syncing s && s.secondary().equals(secondary))
                 || running.role().equals(new MigratingToDiskLender(secondary, false));
     }
@@ -230,7 +230,7 @@ public final class ReplicaPairing {
         var loser = command.loser();
         var transition =
                 switch (running.role()) {
-                    case Alone _ -> reportSoloDone(state, running, loser);
+                    case Alone _ -> reportWentSolo(state, running, loser);
                     case Syncing s -> leavePeer(state, running, s.secondary(), loser);
                     case Primary s -> leavePeer(state, running, s.secondary(), loser);
                     case Secondary s when s.primary().equals(loser) ->
@@ -250,15 +250,15 @@ public final class ReplicaPairing {
     private static Transition<ReplicaState, ReplicaCommand> leavePeer(
             ReplicaState state, Running running, ReplicaId peer, ReplicaId loser) {
         return peer.epoch().isAfter(loser.epoch())
-                ? reportSoloDone(state, running, loser)
+                ? reportWentSolo(state, running, loser)
                 : startGoingSolo(state, running, peer, 1);
     }
 
-    private static Transition<ReplicaState, ReplicaCommand> reportSoloDone(
+    private static Transition<ReplicaState, ReplicaCommand> reportWentSolo(
             ReplicaState state, Running running, ReplicaId loser) {
         return Transition.of(
                 state,
-                new NotifyEntity(new VmInput.SoloDone(running.replicaId(), loser, List.of())));
+                new NotifyEntity(new VmInput.SoloStarted(running.replicaId(), loser, List.of())));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> startGoingSolo(
@@ -294,11 +294,11 @@ public final class ReplicaPairing {
 
     static Transition<ReplicaState, ReplicaCommand> onWentSolo(
             ReplicaState state, Running running, ReplicaInput.WentSolo event) {
-        return isGoingSolo(running, event.loser())
+        return isGoingSoloWithout(running, event.loser())
                 ? Transition.of(
                         state.withPhase(withoutPeer(running)),
                         new NotifyEntity(
-                                new VmInput.SoloDone(
+                                new VmInput.SoloStarted(
                                         running.replicaId(), event.loser(), event.timings())))
                 : Transition.of(state);
     }
@@ -312,7 +312,7 @@ public final class ReplicaPairing {
                 : Transition.of(state);
     }
 
-    private static boolean isGoingSolo(Running running, ReplicaId loser) {
+    private static boolean isGoingSoloWithout(Running running, ReplicaId loser) {
         return running.role() instanceof GoingSolo s && s.loser().equals(loser);
     }
 

@@ -53,9 +53,9 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
     /**
      * The local replica and its peer.
      *
-     * @param isPrimary whether the local replica is the primary
+     * @param isLocalPrimary whether the local replica is the primary
      */
-    public record ActivePair(ReplicaId local, ReplicaId peer, boolean isPrimary) {}
+    public record ActivePair(ReplicaId local, ReplicaId peer, boolean isLocalPrimary) {}
 
     public sealed interface Phase {}
 

@@ -22,7 +22,7 @@ public record ComponentStateMachine(
     static final ComponentStateMachine INITIAL = withMaxRecoveryPolls(Long.MAX_VALUE);
 
     static final int RECOVERY_POLLS = 30;
-    static final int MAX_DOUBLINGS = 5;
+    static final int MAX_RECOVERY_DOUBLINGS = 5;
 
     /** Tolerates a sensor that is occasionally late. */
     static final int MISSED_POLLS_THRESHOLD = 4;
@@ -84,7 +84,7 @@ public record ComponentStateMachine(
          * for long enough.
          */
         private TrackedComponent afterHealthyPoll(Component nextReported) {
-            return goodPolls + 1 < RECOVERY_POLLS << MAX_DOUBLINGS
+            return goodPolls + 1 < RECOVERY_POLLS << MAX_RECOVERY_DOUBLINGS
                     ? new TrackedComponent(nextReported, 0, goodPolls + 1, recentFailures)
                     : new TrackedComponent(nextReported, 0, 0, 0);
         }
@@ -97,7 +97,7 @@ public record ComponentStateMachine(
         }
 
         private long requiredGoodPolls(long maxRecoveryPolls) {
-            long polls = (long) RECOVERY_POLLS << Math.clamp(recentFailures - 1L, 0, MAX_DOUBLINGS);
+            long polls = (long) RECOVERY_POLLS << Math.clamp(recentFailures - 1L, 0, MAX_RECOVERY_DOUBLINGS);
             return Math.min(polls, Math.max(RECOVERY_POLLS, maxRecoveryPolls));
         }
 
@@ -139,21 +139,21 @@ public record ComponentStateMachine(
      * Applies a poll that timed out. If a disk's sensor keeps timing out, the disk itself counts as
      * hung.
      *
-     * @param missedPolls the number of consecutive polls that timed out
+     * @param consecutiveTimeouts the number of consecutive polls that timed out
      */
-    public ComponentStateMachine onSensorTimeout(int missedPolls) {
+    public ComponentStateMachine onSensorTimeout(int consecutiveTimeouts) {
         return new ComponentStateMachine(
                 trackedComponents.stream()
                         .map(tracked ->
                                 tracked.afterReading(
-                                        timeoutReading(tracked.reported(), missedPolls),
+                                        timeoutReading(tracked.reported(), consecutiveTimeouts),
                                         maxRecoveryPolls))
                         .toList(),
                 maxRecoveryPolls);
     }
 
-    private static Component timeoutReading(Component reported, int missedPolls) {
-        boolean isHung = reported.kind() == Kind.DISK && missedPolls >= MISSED_POLLS_THRESHOLD;
+    private static Component timeoutReading(Component reported, int consecutiveTimeouts) {
+        boolean isHung = reported.kind() == Kind.DISK && consecutiveTimeouts >= MISSED_POLLS_THRESHOLD;
         return new Component(
                 reported.kind(),
                 reported.name(),

@@ -139,11 +139,11 @@ public final class IncarnationStateMachine {
                     when state.lastIncarnation().equals(Incarnation.NONE) ->
                     signOff(state.lastIncarnation());
             case IncarnationInput.CleanupCompleted() -> {
-                var signedOff = signOff(state.lastIncarnation());
+                var transition = signOff(state.lastIncarnation());
                 yield Transition.of(
-                        signedOff.state(),
+                        transition.state(),
                         new Persist(state.lastIncarnation(), true),
-                        signedOff.commands().getFirst());
+                        transition.commands().getFirst());
             }
             case IncarnationInput.CleanupFailed() ->
                     Transition.of(

@@ -50,7 +50,7 @@ public sealed interface ServerAction {
          */
         static AwaitLeaseExpiry of(Server server, long suspicionId) {
             return new AwaitLeaseExpiry(
-                    server.incarnation(), suspicionId, server.terms().map(LeaseTerms::expiryWait));
+                    server.incarnation(), suspicionId, server.leaseTerms().map(LeaseTerms::expiryWait));
         }
     }
 

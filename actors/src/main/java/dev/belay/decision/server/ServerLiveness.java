@@ -174,7 +174,7 @@ public record ServerLiveness(
                 wasEverUp,
                 missingSince,
                 respondsAgain ? Optional.of(now.monotonic()) : respondingAgainAt,
-                nodeResult == ConnectResult.ANSWERED && isStable(now.monotonic())
+                nodeResult == ConnectResult.ANSWERED && isRespondingStably(now.monotonic())
                         ? Optional.of(now.monotonic())
                         : lastStableAt,
                 nodeProbes.append(nodeResult, now),
@@ -188,7 +188,7 @@ public record ServerLiveness(
      * #REJOIN_TIMEOUT}. Otherwise a server that responds but never joins could extend its timeouts
      * forever.
      */
-    private boolean isStable(Duration now) {
+    private boolean isRespondingStably(Duration now) {
         return nodeProbes.result() == ConnectResult.ANSWERED
                 && hasElapsed(now, nodeProbes.startedAt().monotonic(), MIN_STABLE_UPTIME)
                 && missingSince

@@ -338,7 +338,7 @@ public sealed interface ServerState {
      *
      * @param bootId the kernel's boot ID. The incarnation is valid only during that boot.
      * @param memoryMiB the memory available to guests
-     * @param terms the settings of the longest lease that this incarnation may hold. Empty if an
+     * @param leaseTerms the settings of the longest lease that this incarnation may hold. Empty if an
      *     older Belay version did not record them.
      */
     record Server(
@@ -346,13 +346,13 @@ public sealed interface ServerState {
             Incarnation incarnation,
             String bootId,
             int memoryMiB,
-            Optional<LeaseTerms> terms) {
+            @WireName("terms") Optional<LeaseTerms> leaseTerms) {
 
         /**
          * Returns whether a node process with this boot ID and these lease settings may use this
          * incarnation.
          */
-        public boolean matchesJoin(String nodeBootId, LeaseTerms nodeTerms) {
+        public boolean isReusableBy(String nodeBootId, LeaseTerms nodeTerms) {
             return bootId.equals(nodeBootId) && hasSufficientExpiryWaitFor(nodeTerms);
         }
 
@@ -361,13 +361,13 @@ public sealed interface ServerState {
          * expiry as {@code nodeTerms} require.
          */
         boolean hasSufficientExpiryWaitFor(LeaseTerms nodeTerms) {
-            return terms.filter(recorded ->
+            return leaseTerms.filter(recorded ->
                             recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
                     .isPresent();
         }
 
         Server withMemory(int newMemoryMiB) {
-            return new Server(name, incarnation, bootId, newMemoryMiB, terms);
+            return new Server(name, incarnation, bootId, newMemoryMiB, leaseTerms);
         }
 
         Server withLeaseTerms(LeaseTerms reported) {

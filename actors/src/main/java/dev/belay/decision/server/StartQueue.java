@@ -23,7 +23,7 @@ import java.util.Map;
  * @param waiting the queued commands, in the order in which they will start
  */
 public record StartQueue(
-        int concurrency, List<DispatchedStart> dispatched, List<StartReplica> waiting) {
+        int concurrencyLimit, List<DispatchedStart> dispatched, List<StartReplica> waiting) {
     /**
      * How long a start may occupy a slot. A slower start is probably blocked, for example on a disk
      * lock, and must not hold up other starts.
@@ -37,8 +37,8 @@ public record StartQueue(
         waiting = List.copyOf(waiting);
     }
 
-    public static StartQueue withConcurrencyLimit(int concurrency) {
-        return new StartQueue(concurrency, List.of(), List.of());
+    public static StartQueue withConcurrencyLimit(int concurrencyLimit) {
+        return new StartQueue(concurrencyLimit, List.of(), List.of());
     }
 
     /**
@@ -54,28 +54,28 @@ public record StartQueue(
         }
         var queue = new ArrayList<StartReplica>();
         var position = -1;
-        for (var other : waiting) {
-            if (!other.replicaId().vm().equals(replicaId.vm())) {
-                if (position < 0 && priority(other) < priority(command)) {
+        for (var queued : waiting) {
+            if (!queued.replicaId().vm().equals(replicaId.vm())) {
+                if (position < 0 && priority(queued) < priority(command)) {
                     position = queue.size();
                 }
-                queue.add(other);
-            } else if (other.replicaId().epoch().isAfter(replicaId.epoch())) {
+                queue.add(queued);
+            } else if (queued.replicaId().epoch().isAfter(replicaId.epoch())) {
                 return Transition.of(this);
-            } else if (other.replicaId().equals(replicaId)
-                    && priority(other) == priority(command)) {
+            } else if (queued.replicaId().equals(replicaId)
+                    && priority(queued) == priority(command)) {
                 // A duplicate keeps its position.
                 position = queue.size();
             }
         }
         queue.add(position < 0 ? queue.size() : position, command);
-        return new StartQueue(concurrency, dispatched, queue).dispatch(now);
+        return new StartQueue(concurrencyLimit, dispatched, queue).dispatch(now);
     }
 
     /** Marks a start as finished: the VM is running, failed to start, or has exited. */
     public Transition<StartQueue, StartReplica> finish(ReplicaId replicaId, Duration now) {
         return new StartQueue(
-                        concurrency,
+                        concurrencyLimit,
                         dispatched.stream()
                                 .map(start ->
                                         start.replicaId().equals(replicaId)
@@ -90,7 +90,7 @@ public record StartQueue(
     /** Cancels the VM's starts up to and including the epoch of {@code replicaId}. */
     public Transition<StartQueue, StartReplica> cancel(ReplicaId replicaId, Duration now) {
         return new StartQueue(
-                        concurrency,
+                        concurrencyLimit,
                         dispatched.stream()
                                 .filter(start -> !isSameOrOlder(start.replicaId(), replicaId))
                                 .toList(),
@@ -121,7 +121,7 @@ public record StartQueue(
                 stillWaiting.add(command);
             }
         }
-        return new Transition<>(new StartQueue(concurrency, newDispatched, stillWaiting), toStart);
+        return new Transition<>(new StartQueue(concurrencyLimit, newDispatched, stillWaiting), toStart);
     }
 
     /**
@@ -135,11 +135,11 @@ public record StartQueue(
                 dispatchedStarts.stream()
                         .filter(start -> start.slotExpiresAt().compareTo(now) > 0)
                         .toList();
-        return activeStarts.size() < 2 * concurrency
+        return activeStarts.size() < 2 * concurrencyLimit
                 && activeStarts.stream()
                                 .filter(start -> start.priority() >= priority(command))
                                 .count()
-                        < concurrency;
+                        < concurrencyLimit;
     }
 
     private static int priority(StartReplica command) {

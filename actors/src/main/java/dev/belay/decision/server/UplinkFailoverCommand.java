@@ -16,7 +16,7 @@ public sealed interface UplinkFailoverCommand {
             implements UplinkFailoverCommand {}
 
     /** Prepares the local end of the tunnel while the request is pending. */
-    record Prepare(UplinkFailover failover) implements UplinkFailoverCommand {}
+    record PrepareTunnel(UplinkFailover failover) implements UplinkFailoverCommand {}
 
     /** Routes all guests of the bridge through the tunnel, including newly started guests. */
     record RerouteGuests(UplinkFailover failover) implements UplinkFailoverCommand {}

@@ -2,7 +2,7 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Transition;
-import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
+import dev.belay.decision.server.UplinkFailoverCommand.PrepareTunnel;
 import dev.belay.decision.server.UplinkFailoverCommand.ReleaseUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.RerouteGuests;
@@ -68,7 +68,7 @@ public final class UplinkFailoverStateMachine {
                 yield poll.uplink().health() == Health.FAILED
                                 && next.state() instanceof Requesting(var request, _, _)
                                 && request.isPresent()
-                        ? withCommand(next, new Prepare(request.get()))
+                        ? withCommand(next, new PrepareTunnel(request.get()))
                         : next;
             }
             // This is a late reply to an abandoned request.

@@ -35,14 +35,14 @@ public record VanishedServerCount(int vanished, int total) {
                         .orElse(now);
         int vanished = 1;
         int responding = 0;
-        for (var other : livenessByServer.entrySet()) {
-            if (other.getKey().equals(lostServer)) {
+        for (var entry : livenessByServer.entrySet()) {
+            if (entry.getKey().equals(lostServer)) {
                 continue;
             }
-            if (other.getValue().vanishedAtAboutSameTime(lostAt, now, window)
-                    && isAbsenceSignificant(states.get(other.getKey()), other.getValue())) {
+            if (entry.getValue().vanishedAtAboutSameTime(lostAt, now, window)
+                    && isAbsenceSignificant(states.get(entry.getKey()), entry.getValue())) {
                 vanished++;
-            } else if (other.getValue().unresponsiveSince().isEmpty()) {
+            } else if (entry.getValue().unresponsiveSince().isEmpty()) {
                 responding++;
             }
         }

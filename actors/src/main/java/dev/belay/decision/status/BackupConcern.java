@@ -43,7 +43,7 @@ final class BackupConcern {
                         overdueConcern(
                                 plan,
                                 "The backup was due more than %d hours ago. Backups run one at a time, and not while a VM is syncing."
-                                        .formatted(BackupPlan.MISSED_AFTER.toHours()),
+                                        .formatted(BackupPlan.OVERDUE_AFTER.toHours()),
                                 "Check how long the other backups take: belay vm backups"));
     }
 

@@ -84,7 +84,7 @@ final class Concerns {
                                 ClusterView::withFailoverEnabled,
                                 Optional.empty()))
                 .ifPresent(causes::add);
-        cluster.nodes().forEach(node -> causes.addAll(NodeConcerns.of(node, cluster.view())));
+        cluster.nodes().forEach(node -> causes.addAll(NodeConcerns.findRootCauses(node, cluster.view())));
         anonymousAccessCause(cluster).ifPresent(causes::add);
         return causes;
     }

@@ -132,12 +132,12 @@ public final class FailureForecaster {
                 state instanceof ServerState.Registered registered
                         ? registered.server().incarnation()
                         : Incarnation.NONE;
-        var lostInput = createLostInput(incarnation);
+        var serverLost = serverLostInput(incarnation);
         for (var serverInput :
                 List.of(
-                        lostInput,
+                        serverLost,
                         new ServerInput.LeaseExpired(
-                                incarnation, lostInput.suspicionId(), "", Optional.of(lostInput)),
+                                incarnation, serverLost.suspicionId(), "", Optional.of(serverLost)),
                         new ServerInput.LeaseExpired(
                                 incarnation,
                                 ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
@@ -158,7 +158,7 @@ public final class FailureForecaster {
         simulatedView = viewAfterFailure(state);
     }
 
-    private ServerInput.Lost createLostInput(Incarnation incarnation) {
+    private ServerInput.Lost serverLostInput(Incarnation incarnation) {
         var otherServers =
                 cluster.view().servers().stream()
                         .filter(server -> server.live() && !server.name().equals(failedNode.name()))
@@ -188,11 +188,11 @@ public final class FailureForecaster {
                         UnreachablePairs.hostsOnlyUnreachablePairs(
                                 live,
                                 vm -> states.getOrDefault(vm, VmEventHandler.INITIAL_STATE),
-                                member -> !isResponding(member)))
+                                member -> !isServerResponding(member)))
                 .isPresent();
     }
 
-    private boolean isResponding(ReplicaId member) {
+    private boolean isServerResponding(ReplicaId member) {
         return cluster.view().server(member.server()).filter(ServerView::acceptsWork).isPresent();
     }
 
@@ -223,7 +223,7 @@ public final class FailureForecaster {
             var failedMember =
                     isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
             var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
-            if (isResponding(survivor)) {
+            if (isServerResponding(survivor)) {
                 next =
                         applyInput(
                                 next,
@@ -313,7 +313,7 @@ public final class FailureForecaster {
             next =
                     applyInput(
                             next,
-                            new VmInput.SoloDone(goingSolo.winner(), goingSolo.loser(), List.of()));
+                            new VmInput.SoloStarted(goingSolo.winner(), goingSolo.loser(), List.of()));
         }
         // Skip the delay before the VM looks for a new secondary.
         return next instanceof Running running && running.vm().needsSecondServer()

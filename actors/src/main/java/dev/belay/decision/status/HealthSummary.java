@@ -49,7 +49,7 @@ public record HealthSummary(
                         .filter(vm -> vm.isUp() && vm != VmCondition.PROTECTED)
                         .count();
         long problemCount = concerns.stream().filter(Concern::needsAttention).count();
-        var drill =
+        var drillNotice =
                 cluster.notices().stream()
                         .filter(notice -> notice.kind() == Concern.Kind.DRILL)
                         .findFirst();
@@ -57,12 +57,12 @@ public record HealthSummary(
                 overallHealth(
                         cluster,
                         downVms,
-                        unprotectedCount + stoppingVms.size() + drill.stream().count(),
+                        unprotectedCount + stoppingVms.size() + drillNotice.stream().count(),
                         problemCount),
                 !cluster.isCurrent()
                         ? "This node may be isolated and is showing the last known state"
                         : downVms.isEmpty()
-                                ? drill.map(Concern::title)
+                                ? drillNotice.map(Concern::title)
                                         .orElseGet(() ->
                                                 describeRunningVms(
                                                         activeCount,

@@ -31,7 +31,7 @@ final class NodeConcerns {
         this.node = node;
     }
 
-    static List<RootCause> of(ObservedNode node, ClusterView view) {
+    static List<RootCause> findRootCauses(ObservedNode node, ClusterView view) {
         var concerns = new NodeConcerns(node);
         concerns.checkStatus(view);
         node.unhealthyComponents().forEach(concerns::addComponentCause);

@@ -86,10 +86,10 @@ public final class RebalancePlanner {
                 boolean targetHasSecondary =
                         state instanceof VmState.Lockstep pair
                                 && pair.secondary().server().equals(to.name());
-                int memoryMiB = targetHasSecondary ? 0 : spec.memoryMiB();
+                int movedMiB = targetHasSecondary ? 0 : spec.memoryMiB();
                 view =
-                        view.withServer(from.withFreeMemory(from.freeMiB() + memoryMiB))
-                                .withServer(to.withFreeMemory(to.freeMiB() - memoryMiB))
+                        view.withServer(from.withFreeMemory(from.freeMiB() + movedMiB))
+                                .withServer(to.withFreeMemory(to.freeMiB() - movedMiB))
                                 .withVmMigratedTo(spec.name(), to.name());
                 return;
             }

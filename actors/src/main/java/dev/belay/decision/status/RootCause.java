@@ -117,8 +117,8 @@ record RootCause(
                 title,
                 explanation + obstacles,
                 remedy,
-                vmNamesByDownStatus(affected, conditions, true),
-                vmNamesByDownStatus(affected, conditions, false));
+                vmNamesWithDownStatus(affected, conditions, true),
+                vmNamesWithDownStatus(affected, conditions, false));
     }
 
     /** Returns whether the VM cannot start until an operator has fixed this problem. */
@@ -136,14 +136,14 @@ record RootCause(
     }
 
     /**
-     * Returns the names of the VMs that are down. If {@code selectDown} is false, returns the VMs
+     * Returns the names of the VMs that are down. If {@code isDown} is false, returns the VMs
      * that are not down instead.
      */
-    static List<VmName> vmNamesByDownStatus(
-            List<Present> vms, Map<VmName, VmCondition> conditions, boolean selectDown) {
+    static List<VmName> vmNamesWithDownStatus(
+            List<Present> vms, Map<VmName, VmCondition> conditions, boolean isDown) {
         return vms.stream()
                 .map(vm -> vm.name())
-                .filter(vm -> conditions.getOrDefault(vm, VmCondition.OFF).isDown() == selectDown)
+                .filter(vm -> conditions.getOrDefault(vm, VmCondition.OFF).isDown() == isDown)
                 .toList();
     }
 }

@@ -28,12 +28,12 @@ public record ValidityPeriod(Instant start, Instant end) {
      * after the expiry.
      */
     public Optional<Concern> tokenExpiryConcern(String name, Instant now) {
-        boolean needsAttention =
+        boolean isUrgent =
                 end.isAfter(start.plus(SHORT_LIFETIME)) && now.isBefore(end.plus(WARNING_PERIOD));
-        return concern(
+        return concernIfDue(
                 "token/" + name,
                 "API token " + name,
-                needsAttention,
+                isUrgent,
                 now,
                 "The token is not valid after %s.".formatted(displayedEnd()),
                 "If you still need it, create a replacement with belay token create. Then run: belay token remove "
@@ -41,7 +41,7 @@ public record ValidityPeriod(Instant start, Instant end) {
     }
 
     public Optional<Concern> certificateExpiryConcern(ServerName node, String remedy, Instant now) {
-        return concern(
+        return concernIfDue(
                 CERTIFICATE_CONCERN_PREFIX + node,
                 "The TLS certificate of " + node,
                 true,
@@ -55,10 +55,10 @@ public record ValidityPeriod(Instant start, Instant end) {
         return end.truncatedTo(ChronoUnit.SECONDS);
     }
 
-    private Optional<Concern> concern(
+    private Optional<Concern> concernIfDue(
             String id,
             String subject,
-            boolean needsAttention,
+            boolean isUrgent,
             Instant now,
             String explanation,
             String remedy) {
@@ -74,7 +74,7 @@ public record ValidityPeriod(Instant start, Instant end) {
                         new Concern(
                                 id,
                                 Concern.Kind.ACCESS,
-                                needsAttention ? Concern.Urgency.SOON : Concern.Urgency.NONE,
+                                isUrgent ? Concern.Urgency.SOON : Concern.Urgency.NONE,
                                 Optional.of(warningStart),
                                 subject + (now.isBefore(end) ? " expires soon" : " has expired"),
                                 explanation,

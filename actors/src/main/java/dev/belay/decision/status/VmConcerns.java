@@ -69,8 +69,8 @@ final class VmConcerns {
                 urgency == Urgency.NONE
                         ? ""
                         : "Check the VM's events: belay events " + names.getFirst(),
-                RootCause.vmNamesByDownStatus(vms, conditions, true),
-                RootCause.vmNamesByDownStatus(vms, conditions, false));
+                RootCause.vmNamesWithDownStatus(vms, conditions, true),
+                RootCause.vmNamesWithDownStatus(vms, conditions, false));
     }
 
     /** Reports VMs whose definition was edited directly in libvirt, bypassing Belay. */
@@ -122,7 +122,7 @@ final class VmConcerns {
         return switch (state) {
             case Waiting waiting -> waiting.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
             case BackingOff _ ->
-                    vm.consecutiveFailures() > VmRecovery.MAX_FAILURES_PER_SERVER
+                    vm.consecutiveFailures() > VmRecovery.CONSECUTIVE_FAILURE_THRESHOLD
                             ? Urgency.NOW
                             : Urgency.NONE;
             case Placing _,

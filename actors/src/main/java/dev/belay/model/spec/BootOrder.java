@@ -12,7 +12,7 @@ public final class BootOrder {
      * Returns the device names in the configured boot order, or only the first disk if no order is
      * configured. The result may name a disk that has since been detached from the VM.
      */
-    public static List<String> names(VmSpec spec) {
+    public static List<String> deviceNames(VmSpec spec) {
         return spec.bootOrder().isEmpty()
                 ? Slots.disks(spec).limit(1).map(Slots.Device::id).toList()
                 : spec.bootOrder();
@@ -20,22 +20,22 @@ public final class BootOrder {
 
     /**
      * Returns the devices in the boot order, followed by the remaining CD drives. The list is empty
-     * if the VM boots a kernel directly, as configured by {@link VmSpec#boot}.
+     * if the VM boots a kernel directly, as configured by {@link VmSpec#kernelBoot}.
      */
     public static List<Slots.Device> devices(VmSpec spec) {
-        var listedDevices = names(spec).stream().flatMap(name -> devicesNamed(spec, name));
-        return spec.boot().isPresent()
+        var listedDevices = deviceNames(spec).stream().flatMap(name -> devicesNamed(spec, name));
+        return spec.kernelBoot().isPresent()
                 ? List.of()
                 : Stream.concat(listedDevices, Slots.cdroms(spec)).distinct().toList();
     }
 
     /** Returns the name of the first disk in the order, even if it is detached. */
     public static Optional<String> bootDiskName(VmSpec spec) {
-        return names(spec).stream().filter(name -> !isCdrom(spec, name)).findFirst();
+        return deviceNames(spec).stream().filter(name -> !isCdrom(spec, name)).findFirst();
     }
 
     public static Optional<DiskSpec> firstAttachedDisk(VmSpec spec) {
-        return names(spec).stream()
+        return deviceNames(spec).stream()
                 .flatMap(name -> spec.disks().stream().filter(disk -> disk.name().equals(name)))
                 .findFirst();
     }

@@ -40,7 +40,7 @@ public final class CpuFlags {
     }
 
     /** Returns whether Belay may add the flag without an explicit request. */
-    public static boolean isAutomatic(String flag) {
+    public static boolean mayBeAddedAutomatically(String flag) {
         return !OPT_IN.contains(flag);
     }
 

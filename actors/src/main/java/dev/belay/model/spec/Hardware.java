@@ -43,7 +43,7 @@ public record Hardware(
                     Optional.empty(),
                     Optional.empty());
 
-    public List<String> flags() {
+    public List<String> cpuFlagsOrEmpty() {
         return cpuFlags.orElse(List.of());
     }
 
@@ -90,9 +90,9 @@ public record Hardware(
     }
 
     private List<String> resolveFlags(Hardware base, Hardware generated) {
-        var baseAutomaticFlags = base.flags().stream().filter(CpuFlags::isAutomatic).toList();
-        var automaticFlags = baseAutomaticFlags.isEmpty() ? generated.flags() : baseAutomaticFlags;
-        return cpuFlags.orElse(base.flags()).stream()
+        var baseAutomaticFlags = base.cpuFlagsOrEmpty().stream().filter(CpuFlags::mayBeAddedAutomatically).toList();
+        var automaticFlags = baseAutomaticFlags.isEmpty() ? generated.cpuFlagsOrEmpty() : baseAutomaticFlags;
+        return cpuFlags.orElse(base.cpuFlagsOrEmpty()).stream()
                 .flatMap(flag -> flag.equals(AUTO) ? automaticFlags.stream() : Stream.of(flag))
                 .toList();
     }
@@ -109,7 +109,7 @@ public record Hardware(
                 Optional.of(hasTpm()),
                 generationId.or(() -> Optional.of(NONE)),
                 timeZone,
-                Optional.of(flags()));
+                Optional.of(cpuFlagsOrEmpty()));
     }
 
     private static Optional<String> resolveValue(

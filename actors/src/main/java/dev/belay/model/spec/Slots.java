@@ -69,8 +69,8 @@ public final class Slots {
     }
 
     public static Device cdrom(VmSpec spec, int index) {
-        int port = countSataDisksBefore(spec, spec.disks().size()) + index;
-        return new Device("cdroms", index, spec.cdroms().get(index).name(), Bus.SATA, port);
+        int defaultSlot = countSataDisksBefore(spec, spec.disks().size()) + index;
+        return new Device("cdroms", index, spec.cdroms().get(index).name(), Bus.SATA, defaultSlot);
     }
 
     public static Device nic(VmSpec spec, int index) {

@@ -46,7 +46,7 @@ public record VmSpec(
         VmName name,
         int cpus,
         int memoryMiB,
-        Optional<KernelBoot> boot,
+        @WireName("boot") Optional<KernelBoot> kernelBoot,
         List<DiskSpec> disks,
         List<NicSpec> nics,
         ProtectionLevel level,
@@ -245,7 +245,7 @@ public record VmSpec(
      * Returns whether the VM keeps data on the servers' own storage. Such a VM is tied to certain
      * servers after its first run.
      */
-    public boolean hasPersistentLocalDisks() {
+    public boolean hasLocalOrMirroredDisks() {
         return isMirrored() || isPinnedByLocalDisk();
     }
 }

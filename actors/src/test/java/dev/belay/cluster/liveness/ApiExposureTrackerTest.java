@@ -31,10 +31,10 @@ class ApiExposureTrackerTest {
                                 new LivenessPort.StatusReply(
                                         BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
-            var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
-            var tracker = new ApiExposureTracker(directory, bravoLivenessPort.port(), true);
-            assertThat(tracker.isApiOpenToAll(ALPHA.name())).contains(true);
-            assertThat(tracker.isApiOpenToAll(BRAVO.name())).isEmpty();
+            var nodeDirectory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
+            var tracker = new ApiExposureTracker(nodeDirectory, bravoLivenessPort.port(), true);
+            assertThat(tracker.isApiOpen(ALPHA.name())).contains(true);
+            assertThat(tracker.isApiOpen(BRAVO.name())).isEmpty();
 
             awaitBravoApiOpenToAll(tracker, Optional.of(false));
             bravoLivenessPort.setApiOpenToAll(true);
@@ -52,7 +52,7 @@ class ApiExposureTrackerTest {
                 .until(
                         () -> {
                             tracker.poll(BRAVO);
-                            return tracker.isApiOpenToAll(BRAVO.name());
+                            return tracker.isApiOpen(BRAVO.name());
                         },
                         expected::equals);
     }

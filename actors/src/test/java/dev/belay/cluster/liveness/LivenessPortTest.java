@@ -50,7 +50,7 @@ class LivenessPortTest {
 
     private volatile Optional<Long> removedUid = Optional.empty();
 
-    private static LivenessPort open(ServerName name, int port) throws IOException {
+    private static LivenessPort openLivenessPort(ServerName name, int port) throws IOException {
         return LivenessPort.open(
                 "127.0.0.1",
                 port,
@@ -86,7 +86,7 @@ class LivenessPortTest {
         await().atMost(20, TimeUnit.SECONDS).until(() -> results.contains(expected));
     }
 
-    private void assertSilent(int clusterPort, int nodePort, int replicaPort) {
+    private void assertProbeReportsSilent(int clusterPort, int nodePort, int replicaPort) {
         var stopProbe = startProbe(clusterPort, nodePort, replicaPort);
         try {
             awaitProbeResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
@@ -114,7 +114,7 @@ class LivenessPortTest {
                                         true,
                                         "")));
         var persistedVersion = new AtomicInteger();
-        try (var alpha = open(ALPHA, port)) {
+        try (var alpha = openLivenessPort(ALPHA, port)) {
             alpha.setVersionUpgradeListener(persistedVersion::set);
 
             await().atMost(Duration.ofSeconds(60))
@@ -148,7 +148,7 @@ class LivenessPortTest {
         var stopProbe = startProbe(closedPort, port, closedPort);
         try {
             awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.REFUSED));
-            try (var _ = open(ALPHA, port)) {
+            try (var _ = openLivenessPort(ALPHA, port)) {
                 awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
             }
         } finally {
@@ -172,7 +172,7 @@ class LivenessPortTest {
     @Test
     void hungProcessWithOpenPortCountsAsSilent() throws IOException {
         try (var hungSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
-            assertSilent(hungSocket.getLocalPort(), hungSocket.getLocalPort(), freePort());
+            assertProbeReportsSilent(hungSocket.getLocalPort(), hungSocket.getLocalPort(), freePort());
         }
     }
 
@@ -180,21 +180,21 @@ class LivenessPortTest {
     void closedLivenessPortCountsAsSilentWhileClusterPortIsOpen() throws IOException {
         int closedPort = freePort();
         try (var clusterSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
-            assertSilent(clusterSocket.getLocalPort(), closedPort, closedPort);
+            assertProbeReportsSilent(clusterSocket.getLocalPort(), closedPort, closedPort);
         }
     }
 
     @Test
     void replyFromWrongNodeCountsAsSilent() throws IOException {
         int port = freePort();
-        try (var _ = open(BRAVO, port)) {
-            assertSilent(port, port, port);
+        try (var _ = openLivenessPort(BRAVO, port)) {
+            assertProbeReportsSilent(port, port, port);
         }
     }
 
     @Test
     void rejectsGarbageWithoutBlockingOtherClients() throws IOException {
-        try (var livenessPort = open(ALPHA, 0);
+        try (var livenessPort = openLivenessPort(ALPHA, 0);
                 var garbageClient = new Socket("127.0.0.1", livenessPort.port());
                 var client = new Socket("127.0.0.1", livenessPort.port())) {
             garbageClient.getOutputStream().write("x".repeat(5000).getBytes(LivenessPort.ASCII));
@@ -222,9 +222,9 @@ class LivenessPortTest {
         "belay/2 look, refused expected",
         "'', refused expected"
     })
-    void startingNodeRepliesWithDefaultsAndRefusesMalformedRequests(String request, String reply)
+    void repliesWithDefaultsDuringStartupAndRefusesMalformedRequests(String request, String reply)
             throws IOException {
-        try (var livenessPort = open(ALPHA, 0);
+        try (var livenessPort = openLivenessPort(ALPHA, 0);
                 var client = new Socket("127.0.0.1", livenessPort.port())) {
             client.getOutputStream().write((request + "\n").getBytes(LivenessPort.ASCII));
             assertThat(LivenessPort.readLine(LivenessPort.reader(client)))
@@ -240,7 +240,7 @@ class LivenessPortTest {
     void probeNotifiesNodeOfItsRemovalFromCluster() throws IOException {
         int closedPort = freePort();
         var notifiedUids = new ConcurrentLinkedQueue<Long>();
-        try (var livenessPort = open(ALPHA, 0)) {
+        try (var livenessPort = openLivenessPort(ALPHA, 0)) {
             livenessPort.setRemovalListener(notifiedUids::add);
             var stopProbe = startProbe(closedPort, livenessPort.port(), closedPort);
             try {
@@ -284,7 +284,7 @@ class LivenessPortTest {
 
     @Test
     void renewsLeaseThroughPeerBeforeLocalJournalIsUp() throws Exception {
-        try (var livenessPort = open(BRAVO, 0)) {
+        try (var livenessPort = openLivenessPort(BRAVO, 0)) {
             var authority = leaseAuthorityOfAlpha(livenessPort.port());
             assertThat(authority.renew(ALPHA, INCARNATION).toCompletableFuture())
                     .as("the peer's journal is not up either")
@@ -305,7 +305,7 @@ class LivenessPortTest {
 
     @Test
     void grantsNoLeaseWithoutQuorum() throws IOException {
-        try (var livenessPort = open(BRAVO, 0)) {
+        try (var livenessPort = openLivenessPort(BRAVO, 0)) {
             livenessPort.setLeaseAuthority(
                     (_, _) -> CompletableFuture.failedFuture(new IOException("no quorum")));
             assertThat(
@@ -323,7 +323,7 @@ class LivenessPortTest {
      */
     @Test
     void fallsBackToPeersWhenLocalJournalStopsResponding() throws Exception {
-        try (var livenessPort = open(BRAVO, 0)) {
+        try (var livenessPort = openLivenessPort(BRAVO, 0)) {
             livenessPort.setLeaseAuthority(
                     (_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
             var authority = leaseAuthorityOfAlpha(livenessPort.port());
@@ -346,7 +346,7 @@ class LivenessPortTest {
 
     @Test
     void stopsUsingPeersOnceLocalJournalResponds() throws Exception {
-        try (var livenessPort = open(BRAVO, 0)) {
+        try (var livenessPort = openLivenessPort(BRAVO, 0)) {
             livenessPort.setLeaseAuthority(
                     (_, _) -> CompletableFuture.completedFuture(Verdict.FENCED));
             var authority = leaseAuthorityOfAlpha(livenessPort.port());

@@ -25,8 +25,8 @@ class PeerPollerTest {
     private static final class Poller extends PeerPoller<String> {
         private volatile String lastReply = "";
 
-        Poller(int port, EvictionPolicy eviction) {
-            super(new NodeDirectory(SELF.name(), List.of(SELF, PEER)), port, REQUEST, eviction);
+        Poller(int port, EvictionPolicy evictionPolicy) {
+            super(new NodeDirectory(SELF.name(), List.of(SELF, PEER)), port, REQUEST, evictionPolicy);
         }
 
         @Override
@@ -58,24 +58,24 @@ class PeerPollerTest {
         "IF_UNREACHABLE_OR_INVALID, false, false"
     })
     void failedPollEvictsCachedReplyAccordingToPolicy(
-            EvictionPolicy eviction, boolean keptIfInvalid, boolean keptIfUnreachable)
+            EvictionPolicy evictionPolicy, boolean keptIfInvalid, boolean keptIfUnreachable)
             throws IOException {
         var status = new LivenessPort.StatusReply(PEER.name(), "run", new Incarnation(1), 0);
         var retry = await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO);
         try (var peer = LivenessPort.open("127.0.0.1", 0, () -> status, new DisarmCountdown())) {
-            var poller = new Poller(peer.port(), eviction);
+            var poller = new Poller(peer.port(), evictionPolicy);
             retry.until(() ->
                     poller.pollWithReply(peer, "valid") && poller.pollWithReply(peer, "invalid"));
-            assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfInvalid);
+            assertThat(poller.cachedValue(PEER.name()).isPresent()).isEqualTo(keptIfInvalid);
 
             retry.until(() -> poller.pollWithReply(peer, "valid"));
-            assertThat(poller.cached(PEER.name())).contains("valid");
-            assertThat(poller.cached(SELF.name())).isEmpty();
+            assertThat(poller.cachedValue(PEER.name())).contains("valid");
+            assertThat(poller.cachedValue(SELF.name())).isEmpty();
 
             // Simulate an unreachable peer: like a lost connection, an oversized reply causes an
             // IOException.
             assertThat(poller.pollWithReply(peer, "x".repeat(NodeReport.MAX_LENGTH + 1))).isFalse();
-            assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfUnreachable);
+            assertThat(poller.cachedValue(PEER.name()).isPresent()).isEqualTo(keptIfUnreachable);
         }
     }
 }

@@ -58,8 +58,8 @@ class PeerQemuBuildsPollerTest {
                                 new LivenessPort.StatusReply(
                                         BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
-            var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
-            var poller = new PeerQemuBuildsPoller(directory, bravoLivenessPort.port());
+            var nodeDirectory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
+            var poller = new PeerQemuBuildsPoller(nodeDirectory, bravoLivenessPort.port());
 
             poller.poll(BRAVO);
             assertThat(poller.isUsableOnAllPeers("11.2.0-c"))
@@ -97,7 +97,7 @@ class PeerQemuBuildsPollerTest {
             assertThat(poller.isUsableOnAllPeers("11.2.0-c"))
                     .as("the last report is kept")
                     .isFalse();
-            directory.update(List.of(ALPHA));
+            nodeDirectory.update(List.of(ALPHA));
             assertThat(poller.isUsableOnAllPeers("11.2.0-c")).as("bravo was removed").isTrue();
         }
     }

@@ -31,13 +31,13 @@ class VoterShutdownDelayTest {
     private final Set<ServerName> serversWithVms = new HashSet<>(Set.of(BRAVO.name()));
 
     @SuppressWarnings("NullAway.Init")
-    private LivenessPort alpha;
+    private LivenessPort alphaLiveness;
 
     @SuppressWarnings("NullAway.Init")
-    private LivenessPort bravo;
+    private LivenessPort bravoLiveness;
 
     @SuppressWarnings("NullAway.Init")
-    private LivenessPort witness;
+    private LivenessPort witnessLiveness;
 
     @SuppressWarnings("NullAway.Init")
     private VoterShutdownDelay shutdownDelay;
@@ -48,15 +48,15 @@ class VoterShutdownDelayTest {
 
     @BeforeEach
     void setUp() throws IOException {
-        alpha = openLivenessPort(ALPHA, 0);
-        bravo = openLivenessPort(BRAVO, alpha.port());
-        witness = openLivenessPort(WITNESS, alpha.port());
+        alphaLiveness = openLivenessPort(ALPHA, 0);
+        bravoLiveness = openLivenessPort(BRAVO, alphaLiveness.port());
+        witnessLiveness = openLivenessPort(WITNESS, alphaLiveness.port());
         shutdownDelay =
                 new VoterShutdownDelay(
                         new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO, WITNESS)),
                         serversWithVms::contains,
-                        alpha,
-                        alpha.port());
+                        alphaLiveness,
+                        alphaLiveness.port());
         shutdownDelay.announceShutdown();
     }
 
@@ -70,7 +70,7 @@ class VoterShutdownDelayTest {
 
     @AfterEach
     void close() {
-        List.of(alpha, bravo, witness).forEach(LivenessPort::close);
+        List.of(alphaLiveness, bravoLiveness, witnessLiveness).forEach(LivenessPort::close);
     }
 
     @Test
@@ -80,8 +80,8 @@ class VoterShutdownDelayTest {
 
     @Test
     void delaysUntilLastGuestHasPoweredOff() {
-        bravo.markShuttingDown();
-        witness.markShuttingDown();
+        bravoLiveness.markShuttingDown();
+        witnessLiveness.markShuttingDown();
         awaitDelayReason(DelayReason.GUESTS_POWERING_OFF);
         serversWithVms.clear();
         awaitDelayReason(DelayReason.NONE);
@@ -90,9 +90,9 @@ class VoterShutdownDelayTest {
     /** The delay gives the other nodes time to announce that they are shutting down too. */
     @Test
     void delaysWhenRunningVmsWouldLoseQuorum() {
-        witness.close();
+        witnessLiveness.close();
         awaitDelayReason(DelayReason.GUESTS_RUNNING);
-        bravo.close();
+        bravoLiveness.close();
         // No remaining server needs the quorum.
         awaitDelayReason(DelayReason.NONE);
     }

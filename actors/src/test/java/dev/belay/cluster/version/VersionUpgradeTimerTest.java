@@ -26,7 +26,7 @@ class VersionUpgradeTimerTest {
     }
 
     @Test
-    void delayStartsWhenAllNodesSupportNewVersion() {
+    void timerStartsWhenAllNodesSupportNewVersion() {
         var allNewBuilds = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
         var timer =
                 updateAtMinute(
@@ -39,7 +39,7 @@ class VersionUpgradeTimerTest {
     }
 
     @Test
-    void delayRestartsWhenNodeIsDowngradedOrAbsent() {
+    void timerRestartsWhenNodeIsDowngradedOrAbsent() {
         var allNewBuilds = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
         for (var notAllNewBuilds :
                 List.of(Map.of(ALPHA, NEW_BUILD, BRAVO, OLD_BUILD), Map.of(ALPHA, NEW_BUILD))) {

@@ -38,8 +38,8 @@ class AccessStateMachineTest {
         return new SecretHash("hash of " + secret);
     }
 
-    private Optional<String> authenticatedName(String token) {
-        return accounts.authenticate(hash(token), now).map(Identity::name);
+    private Optional<String> authenticatedName(String secret) {
+        return accounts.authenticate(hash(secret), now).map(Identity::name);
     }
 
     private void addUserAda() {
@@ -48,14 +48,14 @@ class AccessStateMachineTest {
         assertThat(choosePassword("invitation", "laptop")).isEmpty();
     }
 
-    private Optional<Reason> choosePassword(String invitation, String token) {
+    private Optional<Reason> choosePassword(String invitation, String sessionSecret) {
         return submit(
                 new AccessInput.ChoosePassword(
-                        hash(invitation), hash("password"), "laptop", hash(token)));
+                        hash(invitation), hash("password"), "laptop", hash(sessionSecret)));
     }
 
-    private Optional<Reason> logIn(String password, String token) {
-        return submit(new AccessInput.LogIn("ada", hash(password), "phone", hash(token)));
+    private Optional<Reason> logIn(String password, String sessionSecret) {
+        return submit(new AccessInput.LogIn("ada", hash(password), "phone", hash(sessionSecret)));
     }
 
     @Test

@@ -16,13 +16,13 @@ class RevokedSessionsTest {
         var revoked = RevokedSessions.NONE;
         for (int i = 0; i < 2 * RevokedSessions.CAPACITY; i++) {
             sessions.add(new TokenSession("s" + i, Instant.ofEpochSecond(random.nextInt(1, 100))));
-            revoked = revoked.with(List.of(sessions.getLast()));
+            revoked = revoked.withRevoked(List.of(sessions.getLast()));
         }
 
         assertThat(revoked.sessions()).hasSize(RevokedSessions.CAPACITY);
         assertThat(sessions).allMatch(revoked::isRevoked);
         assertThat(revoked.isRevoked(new TokenSession("new", Instant.ofEpochSecond(99)))).isFalse();
-        assertThat(RevokedSessions.NONE.with(sessions.reversed()).with(sessions))
+        assertThat(RevokedSessions.NONE.withRevoked(sessions.reversed()).withRevoked(sessions))
                 .isEqualTo(revoked);
     }
 }

@@ -28,8 +28,8 @@ class AlertResolutionTest {
     private Set<ServerName> reportingNodes = Set.of(ALPHA);
 
     private Optional<Alert.Transition> outcome(
-            ObservedClusterBuilder cluster, String id, Concern.Kind kind, BackupPlan... plans) {
-        return new AlertResolution(
+            ObservedClusterBuilder cluster, String concernId, Concern.Kind kind, BackupPlan... plans) {
+        return new ResolutionChecker(
                         cluster.build(),
                         cluster.build().vmConditions(),
                         new BackupPlans(List.of(plans)),
@@ -37,7 +37,7 @@ class AlertResolutionTest {
                         reportingNodes)
                 .outcome(
                         new Concern(
-                                id,
+                                concernId,
                                 kind,
                                 Concern.Urgency.SOON,
                                 Optional.empty(),
@@ -67,10 +67,10 @@ class AlertResolutionTest {
                         Concern.Kind.ALERTS,
                         "certificate/alpha",
                         Concern.Kind.ACCESS);
-        kindsById.forEach((id, kind) ->
-                assertThat(outcome(cluster, id, kind)).as(id).contains(Alert.Transition.RESOLVED));
+        kindsById.forEach((concernId, kind) ->
+                assertThat(outcome(cluster, concernId, kind)).as(concernId).contains(Alert.Transition.RESOLVED));
         cluster.withFencedServer(ALPHA);
-        kindsById.forEach((id, kind) -> assertThat(outcome(cluster, id, kind)).as(id).isEmpty());
+        kindsById.forEach((concernId, kind) -> assertThat(outcome(cluster, concernId, kind)).as(concernId).isEmpty());
     }
 
     @Test

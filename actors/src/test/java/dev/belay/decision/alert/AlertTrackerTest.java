@@ -95,12 +95,12 @@ class AlertTrackerTest {
 
     @Test
     void reportsSelfHealingProblemOnlyIfItPersists() {
-        var syncing = concern("vm/web", Urgency.NONE, Optional.empty());
+        var selfHealingConcern = concern("vm/web", Urgency.NONE, Optional.empty());
         var node = new SimulatedNode();
 
-        node.runFor(Duration.ofMinutes(9), true, syncing);
+        node.runFor(Duration.ofMinutes(9), true, selfHealingConcern);
         assertThat(node.sentTitles).isEmpty();
-        node.runFor(Duration.ofMinutes(2), true, syncing);
+        node.runFor(Duration.ofMinutes(2), true, selfHealingConcern);
 
         assertThat(node.sentTitles).hasSize(1);
     }

@@ -25,7 +25,7 @@ class BackupPlanStateMachineTest {
     private static final DailySchedule NIGHTLY =
             new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
 
-    private static final Instant PLAN_CREATED_AT = inBerlin("2027-03-26T15:00");
+    private static final Instant PLAN_CREATED_AT = berlinTime("2027-03-26T15:00");
 
     private BackupPlans state = BackupPlans.EMPTY;
 
@@ -42,7 +42,7 @@ class BackupPlanStateMachineTest {
         return decision;
     }
 
-    private static Instant inBerlin(String time) {
+    private static Instant berlinTime(String time) {
         return LocalDateTime.parse(time).atZone(ZoneId.of("Europe/Berlin")).toInstant();
     }
 
@@ -65,27 +65,27 @@ class BackupPlanStateMachineTest {
     void runsImmediatelyThenDailyEvenWhenDstSkipsTheHour() {
         assertThat(isDue(PLAN_CREATED_AT)).isTrue();
         recordAttempt(PLAN_CREATED_AT, true);
-        assertThat(isDue(inBerlin("2027-03-27T02:29"))).isFalse();
-        assertThat(isDue(inBerlin("2027-03-27T02:30"))).isTrue();
-        recordAttempt(inBerlin("2027-03-27T02:30"), true);
+        assertThat(isDue(berlinTime("2027-03-27T02:29"))).isFalse();
+        assertThat(isDue(berlinTime("2027-03-27T02:30"))).isTrue();
+        recordAttempt(berlinTime("2027-03-27T02:30"), true);
 
-        assertThat(webPlan().nextAttemptAt(inBerlin("2027-03-27T02:31")))
-                .isEqualTo(inBerlin("2027-03-28T03:30"));
+        assertThat(webPlan().nextAttemptAt(berlinTime("2027-03-27T02:31")))
+                .isEqualTo(berlinTime("2027-03-28T03:30"));
     }
 
     @Test
     void missedBackupsRaiseWarningAndTriggerSingleCatchUpRun() {
         recordAttempt(PLAN_CREATED_AT, true);
-        assertThat(webPlan().needsAttention(inBerlin("2027-03-27T14:29"))).isFalse();
-        assertThat(webPlan().needsAttention(inBerlin("2027-03-27T14:31"))).isTrue();
-        var later = inBerlin("2027-04-02T10:00");
-        assertThat(state.nextDue(later, _ -> false)).isEmpty();
-        assertThat(isDue(later)).isTrue();
+        assertThat(webPlan().needsAttention(berlinTime("2027-03-27T14:29"))).isFalse();
+        assertThat(webPlan().needsAttention(berlinTime("2027-03-27T14:31"))).isTrue();
+        var weekLater = berlinTime("2027-04-02T10:00");
+        assertThat(state.nextDue(weekLater, _ -> false)).isEmpty();
+        assertThat(isDue(weekLater)).isTrue();
 
-        recordAttempt(later, true);
+        recordAttempt(weekLater, true);
 
-        assertThat(isDue(later)).isFalse();
-        assertThat(webPlan().needsAttention(later)).isFalse();
+        assertThat(isDue(weekLater)).isFalse();
+        assertThat(webPlan().needsAttention(weekLater)).isFalse();
     }
 
     @Test
@@ -93,14 +93,14 @@ class BackupPlanStateMachineTest {
         recordAttempt(PLAN_CREATED_AT, false);
         assertThat(webPlan().needsAttention(PLAN_CREATED_AT)).isTrue();
         assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT))
-                .isEqualTo(inBerlin("2027-03-26T15:05"));
+                .isEqualTo(berlinTime("2027-03-26T15:05"));
         recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
         assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT))
-                .isEqualTo(inBerlin("2027-03-26T15:15"));
+                .isEqualTo(berlinTime("2027-03-26T15:15"));
         for (int retry = 0; retry < 6; retry++) {
             recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
         }
-        var scheduledAt = inBerlin("2027-03-27T02:30");
+        var scheduledAt = berlinTime("2027-03-27T02:30");
         assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(scheduledAt);
 
         recordAttempt(scheduledAt, true);
@@ -110,7 +110,7 @@ class BackupPlanStateMachineTest {
 
     @Test
     void attemptWithFutureTimestampDoesNotDelayBackup() {
-        recordAttempt(inBerlin("2037-01-01T00:00"), true);
+        recordAttempt(berlinTime("2037-01-01T00:00"), true);
 
         assertThat(isDue(PLAN_CREATED_AT)).isTrue();
     }

@@ -19,9 +19,9 @@ class SnapshotRecordTest {
     @Test
     void nameCanBeReusedOnlyAfterSnapshotFails() {
         assertThat(secondAttempt.mergeInto(List.of(firstAttempt))).containsExactly(firstAttempt);
-        assertThat(secondAttempt.failedWith("taken").mergeInto(List.of(firstAttempt)))
+        assertThat(secondAttempt.asFailed("taken").mergeInto(List.of(firstAttempt)))
                 .containsExactly(firstAttempt);
-        assertThat(secondAttempt.mergeInto(List.of(firstAttempt.failedWith("full"))))
+        assertThat(secondAttempt.mergeInto(List.of(firstAttempt.asFailed("full"))))
                 .containsExactly(secondAttempt);
     }
 
@@ -31,8 +31,8 @@ class SnapshotRecordTest {
      */
     @Test
     void successOverridesPresumedFailureInEitherOrder() {
-        var saved = firstAttempt.savedIn(ALPHA, "/s/web-1");
-        var presumedFailed = firstAttempt.failedWith("unreachable");
+        var saved = firstAttempt.asSaved(ALPHA, "/s/web-1");
+        var presumedFailed = firstAttempt.asFailed("unreachable");
 
         assertThat(saved.mergeInto(presumedFailed.mergeInto(List.of(firstAttempt))))
                 .containsExactly(saved);

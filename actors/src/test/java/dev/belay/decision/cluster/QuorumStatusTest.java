@@ -31,7 +31,7 @@ class QuorumStatusTest {
     void toleratesNodeLossOnlyIfMajorityRemains(
             String voters, String unreachable, String lostNode, boolean canLose) {
         var quorum = new QuorumStatus(serverNames(voters), serverNames(unreachable));
-        assertThat(quorum.canLose(new ServerName(lostNode))).isEqualTo(canLose);
+        assertThat(quorum.canAffordToLose(new ServerName(lostNode))).isEqualTo(canLose);
         assertThat(quorum.quorumLossWarning(new ServerName(lostNode)).isEmpty()).isEqualTo(canLose);
     }
 }

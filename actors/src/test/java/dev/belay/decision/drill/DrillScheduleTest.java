@@ -41,15 +41,15 @@ class DrillScheduleTest {
     }
 
     @Test
-    void skipsDrillWhenDegradedOrUpdatingOrFailoverIsDisabled() {
+    void skipsDrillIfClusterIsDegradedOrDisarmedOrUpdating() {
         var betaFenced = new ObservedClusterBuilder().withFencedServer(BETA);
-        var disarmed =
+        var failoverDisarmed =
                 new ObservedClusterBuilder()
                         .withDisarmPeriod(
                                 new DisarmPeriod(NOW, Duration.ofHours(1), "ada", "new switch"));
 
         assertThat(startedDrills(betaFenced.build(), false)).isEmpty();
-        assertThat(startedDrills(disarmed.build(), false)).isEmpty();
+        assertThat(startedDrills(failoverDisarmed.build(), false)).isEmpty();
         assertThat(startedDrills(new ObservedClusterBuilder().build(), true))
                 .as("during an update")
                 .isEmpty();

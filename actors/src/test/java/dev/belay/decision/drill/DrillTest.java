@@ -106,7 +106,7 @@ class DrillTest {
     }
 
     @Test
-    void forecastIsMissedWhenVmStaysDown() {
+    void deviatesFromForecastWhenVmStaysDown() {
         var waitingVm = new Waiting(sharedDiskVm("web", ALPHA, 1024, 0).vm(), List.of());
         var cluster =
                 new ObservedClusterBuilder()

@@ -133,24 +133,24 @@ class EncryptionStateMachineTest {
 
     @Test
     void rotationPublishesNextKeyBeforeUsingIt() {
-        assertThat(EncryptionStateMachine.decide(state, NOW, new EncryptionInput.RenewKey(ALPHA)))
+        assertThat(EncryptionStateMachine.decide(state, NOW, new EncryptionInput.RotateKey(ALPHA)))
                 .isInstanceOf(Rejected.class);
         applySuccessfully(publishKey(ALPHA, KEY, true));
-        applySuccessfully(new EncryptionInput.RenewKey(ALPHA));
-        assertIgnored(new EncryptionInput.RenewKey(ALPHA));
+        applySuccessfully(new EncryptionInput.RotateKey(ALPHA));
+        assertIgnored(new EncryptionInput.RotateKey(ALPHA));
         assertThat(state.pendingRotations()).containsExactly(ALPHA);
 
         applySuccessfully(
                 new EncryptionInput.PublishKey(
                         new NodeKey(ALPHA, "10.0.0.11", KEY, true, false, Optional.of(OTHER_KEY))));
-        assertIgnored(new EncryptionInput.RenewKey(ALPHA));
+        assertIgnored(new EncryptionInput.RotateKey(ALPHA));
         assertThat(state.pendingRotations()).isEmpty();
         assertThat(EncryptionStateMachine.decide(state, NOW, publishKey(BRAVO, OTHER_KEY, false)))
                 .isInstanceOf(Rejected.class);
 
         applySuccessfully(publishKey(ALPHA, OTHER_KEY, true));
         assertThat(state.keyOf(ALPHA).flatMap(NodeKey::nextKey)).isEmpty();
-        applySuccessfully(new EncryptionInput.RenewKey(ALPHA));
+        applySuccessfully(new EncryptionInput.RotateKey(ALPHA));
     }
 
     @Test

@@ -48,7 +48,7 @@ class MembershipStateMachineTest {
     }
 
     @Test
-    void growsToFiveVotersWhenConfiguredAndFiveNodesExist() {
+    void limitOfFiveVotersTakesEffectOnceFiveNodesExist() {
         createCluster();
         Stream.of("bravo", "charlie", "delta").forEach(name -> join(name, false));
         assertThat(submit(new MembershipInput.SetMaxVoters(5))).isEmpty();
@@ -151,7 +151,7 @@ class MembershipStateMachineTest {
 
     @Test
     void refusesToCreateJoinTokenBeforeClusterExists() {
-        assertThat(submit(new MembershipInput.Invite("token")))
+        assertThat(submit(new MembershipInput.CreateJoinToken("token")))
                 .get()
                 .asString()
                 .contains("in a moment");
@@ -185,7 +185,7 @@ class MembershipStateMachineTest {
     }
 
     private void createJoinToken(String tokenHash) {
-        assertThat(submit(new MembershipInput.Invite(tokenHash))).isEmpty();
+        assertThat(submit(new MembershipInput.CreateJoinToken(tokenHash))).isEmpty();
     }
 
     private Optional<String> tryJoin(String tokenHash, String name, String address) {

@@ -55,7 +55,7 @@ class NodeRemovalCheckTest {
     }
 
     @Test
-    void refusesToRemoveServerThatMayRunVms() {
+    void refusesToRemoveServerThatMightBeRunningVms() {
         assertThat(refusalToRemoveAlpha(true, false, ALL_REACHABLE, LIVE_SERVER))
                 .contains("belay server maintenance alpha");
         assertThat(refusalToRemoveAlpha(false, false, ALL_REACHABLE, LIVE_SERVER))

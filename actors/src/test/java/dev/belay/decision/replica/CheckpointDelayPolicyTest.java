@@ -49,8 +49,8 @@ class CheckpointDelayPolicyTest {
     /** Short pauses must not lead to more frequent checkpoints. */
     @Test
     void usesPreferredDelayWhenPausesAreShort() {
-        for (var pause : List.of(1, 5, 30, 50, 100, 200)) {
-            assertThat(steadyStateDelays(_ -> pause)).as("%d ms", pause).containsExactly(400L);
+        for (var pauseMillis : List.of(1, 5, 30, 50, 100, 200)) {
+            assertThat(steadyStateDelays(_ -> pauseMillis)).as("%d ms", pauseMillis).containsExactly(400L);
         }
         assertThat(nextDelay(Duration.ofMillis(190), 20)).isEqualTo(PREFERRED_DELAY);
     }
@@ -71,10 +71,10 @@ class CheckpointDelayPolicyTest {
     }
 
     @Test
-    void ignoresSmallChangesInPause() {
+    void ignoresSmallChangesInPauseLength() {
         var extendedDelay = Duration.ofMillis(600);
-        for (var pause = 260; pause <= 360; pause += 10) {
-            assertThat(nextDelay(extendedDelay, pause)).as("%d ms", pause).isEqualTo(extendedDelay);
+        for (var pauseMillis = 260; pauseMillis <= 360; pauseMillis += 10) {
+            assertThat(nextDelay(extendedDelay, pauseMillis)).as("%d ms", pauseMillis).isEqualTo(extendedDelay);
         }
         assertThat(nextDelay(extendedDelay, 400)).isEqualTo(Duration.ofMillis(800));
     }

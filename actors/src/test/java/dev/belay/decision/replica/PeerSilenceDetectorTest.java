@@ -46,11 +46,11 @@ class PeerSilenceDetectorTest {
 
     @Test
     void reportsSilenceAgainAfterPeerRecovered() {
-        var afterReport =
+        var detector =
                 checkRepeatedly(PeerSilenceDetector.startingAt(atMillis(0)), 100, 2000)
                         .updatedDetector();
         assertThat(
-                        checkRepeatedly(afterReport.onHeartbeat(atMillis(800)), 800, 3000)
+                        checkRepeatedly(detector.onHeartbeat(atMillis(800)), 800, 3000)
                                 .becameSilent())
                 .isTrue();
     }

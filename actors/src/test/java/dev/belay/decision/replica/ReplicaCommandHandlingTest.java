@@ -176,7 +176,7 @@ class ReplicaCommandHandlingTest {
                 new ReplicaInput.CommandReceived(new VmAction.StopReplica(ALPHA_REPLICA, false));
 
         @Test
-        void ignoresDuplicateButEscalatesToKill() {
+        void ignoresDuplicateStopButEscalatesGracefulStopToKill() {
             assertIgnored(stopping(true, true), gracefulStop);
             assertIgnored(stopping(true, true), forcedStop);
             assertIgnored(stopping(false, true), gracefulStop);
@@ -185,7 +185,7 @@ class ReplicaCommandHandlingTest {
         }
 
         @Test
-        void preservesStartFailure() {
+        void keepsStartFailureReportDuringCleanup() {
             assertIgnored(cleaningUp(true), forcedStop);
             assertThat(decide(cleaningUp(false), forcedStop))
                     .isEqualTo(Transition.of(state(cleaningUp(true)), KILL));
@@ -217,7 +217,7 @@ class ReplicaCommandHandlingTest {
     @Nested
     class OnExit {
         @Test
-        void reportsExitOfOlderEpochInEveryPhase() {
+        void reportsCompletedStopOfOlderEpochInEveryPhase() {
             for (var phase :
                     List.of(
                             new Absent(),
@@ -238,7 +238,7 @@ class ReplicaCommandHandlingTest {
         }
 
         @Test
-        void doesNotReportExitOfReplicaAboveEpochFloor() {
+        void ignoresCompletedStopAboveEpochFloor() {
             var stopCompleted = new ReplicaInput.StopCompleted(NEWER_REPLICA);
             for (var phase : List.of(new Absent(), STARTING, RUNNING, TERMINATED)) {
                 assertIgnored(phase, stopCompleted);
@@ -246,7 +246,7 @@ class ReplicaCommandHandlingTest {
         }
 
         @Test
-        void onlyExitOfCurrentEpochTerminatesReplica() {
+        void ignoresExitUnlessEpochIsCurrent() {
             var died = new ReplicaInput.Exited(ALPHA_REPLICA, Cause.DIED, "signal 9");
             assertThat(decide(RUNNING, died))
                     .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));

@@ -186,7 +186,7 @@ class ReplicaStateMachineTest {
     }
 
     @Test
-    void stopThatArrivesBeforeStartPreventsLaunch() {
+    void doesNotLaunchIfStopArrivesBeforeStart() {
         var stopping =
                 applyInputs(
                         stateOf(EPOCH_6, new Absent()),
@@ -413,7 +413,7 @@ class ReplicaStateMachineTest {
         assertThat(finished.commands())
                 .containsExactly(
                         new NotifyEntity(
-                                new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+                                new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())));
         assertThat(
                         applyInputs(
                                         finished.state(),
@@ -451,7 +451,7 @@ class ReplicaStateMachineTest {
         assertThat(transition.commands())
                 .containsExactly(
                         new NotifyEntity(
-                                new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())));
+                                new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())));
         assertThat(((Running) transition.state().phase()).role())
                 .isEqualTo(new Primary(newSecondary));
     }

@@ -104,18 +104,18 @@ class ComponentStateMachineTest {
 
     @Test
     void recoveryTimeResetsAfterLongHealthyPeriod() {
-        for (int failure = 0; failure < 20; failure++) {
+        for (int failureCount = 0; failureCount < 20; failureCount++) {
             submitReadings(Kind.UPLINK, Health.FAILED, 1);
             submitReadings(
                     Kind.UPLINK,
                     Health.HEALTHY,
-                    RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
+                    RECOVERY_POLLS << ComponentStateMachine.MAX_RECOVERY_DOUBLINGS);
             assertThat(reportedHealth())
                     .as("recovered within the maximum delay")
                     .isEqualTo(Health.HEALTHY);
         }
         submitReadings(
-                Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_DOUBLINGS);
+                Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_RECOVERY_DOUBLINGS);
         submitReadings(Kind.UPLINK, Health.FAILED, 1);
         submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS);
         assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);

@@ -129,7 +129,7 @@ class ServerDampingTest {
         }
 
         @Test
-        void repeatedRequestDoesNotClearRestartVmsFlag() {
+        void repeatedRequestKeepsPermissionToRestartVms() {
             submit(new ServerInput.BeginMaintenance(true));
 
             assertThat(submit(new ServerInput.BeginMaintenance(false))).isInstanceOf(Ignored.class);
@@ -137,7 +137,7 @@ class ServerDampingTest {
         }
 
         @Test
-        void restartVmsFlagCanBeSetLater() {
+        void laterRequestCanPermitRestartingVms() {
             submit(new ServerInput.BeginMaintenance(false));
             submit(new ServerInput.BeginMaintenance(true));
 
@@ -170,7 +170,7 @@ class ServerDampingTest {
         }
 
         @Test
-        void powersOffLostServerThatStillHasVm() {
+        void powersOffLostServerWithVms() {
             submit(new ServerInput.BeginMaintenance(false));
             submit(serverLost(INCARNATION_2, 1, 3));
 
@@ -329,7 +329,7 @@ class ServerDampingTest {
         }
 
         @Test
-        void supervisorRestartReschedulesFailureExpiry() {
+        void reschedulesFailureExpiryAfterSupervisorRestart() {
             state = LIVE.withFailures(new FailureHistory(5, List.of(4L, 5L), false));
 
             assertThat(ServerStateMachine.pendingActions(state))

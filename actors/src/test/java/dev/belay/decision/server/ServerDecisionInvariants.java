@@ -74,12 +74,12 @@ public final class ServerDecisionInvariants {
                             ServerInput.Join.class,
                             join -> {
                                 assertThat(
-                                                admittedServer.matchesJoin(
+                                                admittedServer.isReusableBy(
                                                         join.bootId(), join.leaseTerms()))
                                         .as("admission %s matches request %s", admittedServer, join)
                                         .isTrue();
                                 assertThat(
-                                                admittedServer.matchesJoin(
+                                                admittedServer.isReusableBy(
                                                         "boot-other", join.leaseTerms()))
                                         .isFalse();
                             });

@@ -62,7 +62,7 @@ class ServerFencingProofTest {
         return (Accepted<ServerEvent, ServerAction>) decide(state, input);
     }
 
-    private static ServerInput.Join joinWithQemu(boolean isCleanedUp, QemuInfo qemu) {
+    private static ServerInput.Join joinRequestWithQemu(boolean isCleanedUp, QemuInfo qemu) {
         return new ServerInput.Join(
                 "boot-b", 4096, INCARNATION_2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
     }
@@ -121,7 +121,7 @@ class ServerFencingProofTest {
 
     @ParameterizedTest
     @CsvSource({"AGENT,fence agent", "PERSON,operator"})
-    void joinRequestVoidsPowerOffProof(FencingProof.Kind kind, String confirmedBy) {
+    void voidsPowerOffProofOnJoinRequest(FencingProof.Kind kind, String confirmedBy) {
         assertThat(
                         decideAccepted(fencedBy(kind), joinRequest("boot-b", INCARNATION_2, false))
                                 .events())
@@ -136,7 +136,7 @@ class ServerFencingProofTest {
      * its lease.
      */
     @Test
-    void joinRequestDoesNotVoidLeaseExpiryProof() {
+    void keepsLeaseExpiryProofOnJoinRequest() {
         assertThat(decide(FENCED, joinRequest("boot-b", INCARNATION_2, false)))
                 .isEqualTo(
                         new Accepted<>(
@@ -243,18 +243,18 @@ class ServerFencingProofTest {
     }
 
     @Nested
-    class OnJoin {
+    class WhenServerJoins {
         @Test
         void recordsQemuInfoOnAdmission() {
-            assertThat(decideAccepted(LIVE, joinWithQemu(true, OLDER_QEMU)).events())
+            assertThat(decideAccepted(LIVE, joinRequestWithQemu(true, OLDER_QEMU)).events())
                     .contains(new ServerEvent.QemuReported(NOW, OLDER_QEMU));
         }
 
         @Test
         void recordsQemuInfoAgainOnlyWhenChanged() {
-            assertThat(decideAccepted(LIVE, joinWithQemu(false, OLDER_QEMU)).events())
+            assertThat(decideAccepted(LIVE, joinRequestWithQemu(false, OLDER_QEMU)).events())
                     .containsExactly(new ServerEvent.QemuReported(NOW, OLDER_QEMU));
-            assertThat(decideAccepted(LIVE, joinWithQemu(false, QEMU)).events()).isEmpty();
+            assertThat(decideAccepted(LIVE, joinRequestWithQemu(false, QEMU)).events()).isEmpty();
         }
 
         @Test

@@ -48,16 +48,16 @@ class ServerLivenessTest {
             return this;
         }
 
-        Timeline probe(long at, ConnectResult nodeResult, ConnectResult replicaResult) {
-            liveness = liveness.withProbeResults(nodeResult, replicaResult, moment(at));
+        Timeline probe(long at, ConnectResult nodeResult, ConnectResult watchdogResult) {
+            liveness = liveness.withProbeResults(nodeResult, watchdogResult, moment(at));
             return this;
         }
 
         /** Records the same probe results every 100 ms. */
         Timeline probeRepeatedly(
-                long from, long to, ConnectResult nodeResult, ConnectResult replicaResult) {
+                long from, long to, ConnectResult nodeResult, ConnectResult watchdogResult) {
             for (long at = from; at <= to; at += 100) {
-                probe(at, nodeResult, replicaResult);
+                probe(at, nodeResult, watchdogResult);
             }
             return this;
         }
@@ -82,15 +82,15 @@ class ServerLivenessTest {
     @Test
     void serverWithHeartbeatsIsHealthyUnlessBothPortsAreClosed() {
         for (var nodeResult : ConnectResult.values()) {
-            for (var replicaResult : ConnectResult.values()) {
-                if (nodeResult == ConnectResult.REFUSED && replicaResult == ConnectResult.REFUSED) {
+            for (var watchdogResult : ConnectResult.values()) {
+                if (nodeResult == ConnectResult.REFUSED && watchdogResult == ConnectResult.REFUSED) {
                     continue;
                 }
                 assertThat(
                                 Timeline.ofHealthyServer()
-                                        .probeRepeatedly(1000, 60_000, nodeResult, replicaResult)
+                                        .probeRepeatedly(1000, 60_000, nodeResult, watchdogResult)
                                         .verdictAt(60_000))
-                        .as("%s %s", nodeResult, replicaResult)
+                        .as("%s %s", nodeResult, watchdogResult)
                         .isEqualTo(Verdict.Healthy.class);
             }
         }
@@ -139,10 +139,10 @@ class ServerLivenessTest {
     class WhenOnlyNodeProcessIsDown {
         @Test
         void getsRestartGracePeriod() {
-            for (var replicaResult : List.of(ConnectResult.ANSWERED, ConnectResult.SILENT)) {
+            for (var watchdogResult : List.of(ConnectResult.ANSWERED, ConnectResult.SILENT)) {
                 var timeline =
                         Timeline.ofHealthyServer()
-                                .probeRepeatedly(1000, 4000, ConnectResult.REFUSED, replicaResult)
+                                .probeRepeatedly(1000, 4000, ConnectResult.REFUSED, watchdogResult)
                                 .setHeartbeats(1800, false);
                 assertThat(timeline.verdictAt(3500)).isEqualTo(Verdict.Wait.class);
                 assertThat(timeline.verdictAt(3501)).isEqualTo(Verdict.Lost.class);
@@ -340,12 +340,12 @@ class ServerLivenessTest {
                                         Stream.of(ConnectResult.values())
                                                 .flatMap(nodeResult ->
                                                         Stream.of(ConnectResult.values())
-                                                                .map(replicaResult ->
+                                                                .map(watchdogResult ->
                                                                         Arguments.of(
                                                                                 wasUp,
                                                                                 hasHeartbeats,
                                                                                 nodeResult,
-                                                                                replicaResult)))));
+                                                                                watchdogResult)))));
     }
 
     @ParameterizedTest
@@ -354,12 +354,12 @@ class ServerLivenessTest {
             boolean wasUp,
             boolean hasHeartbeats,
             ConnectResult nodeResult,
-            ConnectResult replicaResult) {
+            ConnectResult watchdogResult) {
         var timeline = wasUp ? Timeline.ofHealthyServer() : new Timeline();
-        timeline.setHeartbeats(1000, hasHeartbeats).probe(1000, nodeResult, replicaResult);
+        timeline.setHeartbeats(1000, hasHeartbeats).probe(1000, nodeResult, watchdogResult);
         assertThat(timeline.verdictAt(1000)).isNotEqualTo(Verdict.Lost.class);
         long end = nodeResult == ConnectResult.ANSWERED ? 151_001 : 16_001;
-        timeline.probe(end, nodeResult, replicaResult);
+        timeline.probe(end, nodeResult, watchdogResult);
         if (!hasHeartbeats) {
             assertThat(timeline.verdictAt(end)).isEqualTo(Verdict.Lost.class);
         }

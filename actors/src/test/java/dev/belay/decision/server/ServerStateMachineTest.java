@@ -229,7 +229,7 @@ public class ServerStateMachineTest {
     @Nested
     class WhenLive {
         @Test
-        void processRestartKeepsIncarnationAndResendsReservations() {
+        void keepsIncarnationAndResendsReservationsAfterProcessRestart() {
             assertThat(decide(LIVE, joinRequest("boot-b", INCARNATION_2, false)))
                     .isEqualTo(
                             accepted(
@@ -273,7 +273,7 @@ public class ServerStateMachineTest {
          */
         @Test
         void joinWithSameIncarnationFromAnotherBootRequiresCleanup() {
-            assertThat(SERVER.matchesJoin("boot-c", Samples.LEASE_TERMS)).isFalse();
+            assertThat(SERVER.isReusableBy("boot-c", Samples.LEASE_TERMS)).isFalse();
             assertThat(decide(LIVE, joinRequest("boot-c", INCARNATION_2, false)))
                     .isEqualTo(
                             accepted(
@@ -493,9 +493,9 @@ public class ServerStateMachineTest {
 
         @Test
         void admissionIsInvalidForProcessWithLongerTerms() {
-            assertThat(SERVER.matchesJoin("boot-b", Samples.LEASE_TERMS)).isTrue();
-            assertThat(SERVER.matchesJoin("boot-b", SHORTER_LEASE_TERMS)).isTrue();
-            assertThat(SERVER.matchesJoin("boot-b", LONGER_LEASE_TERMS)).isFalse();
+            assertThat(SERVER.isReusableBy("boot-b", Samples.LEASE_TERMS)).isTrue();
+            assertThat(SERVER.isReusableBy("boot-b", SHORTER_LEASE_TERMS)).isTrue();
+            assertThat(SERVER.isReusableBy("boot-b", LONGER_LEASE_TERMS)).isFalse();
         }
 
         @Test

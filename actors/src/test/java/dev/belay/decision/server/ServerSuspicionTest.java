@@ -45,13 +45,13 @@ class ServerSuspicionTest {
      * Returns a report that the server is lost.
      *
      * @param unreachableCount how many of the two servers are unreachable
-     * @param onlyUnreachablePairs whether the server hosts only lockstep VMs whose other server is
+     * @param hostsOnlyUnreachablePairs whether the server hosts only lockstep VMs whose other server is
      *     unreachable too
      */
     private static ServerInput.Lost lostInput(
             int unreachableCount,
             boolean failoverEnabled,
-            boolean onlyUnreachablePairs,
+            boolean hostsOnlyUnreachablePairs,
             FencingMode mode,
             long suspicionId) {
         return new ServerInput.Lost(
@@ -60,7 +60,7 @@ class ServerSuspicionTest {
                 unreachableCount,
                 2,
                 failoverEnabled,
-                onlyUnreachablePairs,
+                hostsOnlyUnreachablePairs,
                 mode,
                 suspicionId);
     }
@@ -193,13 +193,13 @@ class ServerSuspicionTest {
     }
 
     @Test
-    void readmitsServerAfterItHasKilledItsVms() {
+    void readmitsServerThatKilledItsVms() {
         var readmitted = (Live) stateAfter(SUSPECT, joinRequest("boot-b", INCARNATION_2, true));
         assertThat(readmitted.server().incarnation()).isEqualTo(new Incarnation(3));
     }
 
     @Test
-    void restartedEntityWaitsAgainForLeaseExpiry() {
+    void waitsAgainForLeaseExpiryAfterSupervisorRestart() {
         assertThat(ServerStateMachine.pendingActions(SUSPECT))
                 .containsExactly(
                         new ServerAction.AwaitLeaseExpiry(

@@ -3,7 +3,7 @@ package dev.belay.decision.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component.Health;
-import dev.belay.decision.server.UplinkFailoverCommand.Prepare;
+import dev.belay.decision.server.UplinkFailoverCommand.PrepareTunnel;
 import dev.belay.decision.server.UplinkFailoverCommand.ReleaseUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.RequestUplink;
 import dev.belay.decision.server.UplinkFailoverCommand.RerouteGuests;
@@ -59,8 +59,8 @@ class UplinkFailoverStateMachineTest {
                         uplink, ALPHA, otherServers, ++lastTunnelId, periodic));
     }
 
-    private static UplinkFailover failoverVia(ServerName server, int tunnelId) {
-        return new UplinkFailover("br0", ALPHA, server, tunnelId);
+    private static UplinkFailover failoverVia(ServerName lender, int tunnelId) {
+        return new UplinkFailover("br0", ALPHA, lender, tunnelId);
     }
 
     private void failOverToBravo() {
@@ -74,7 +74,7 @@ class UplinkFailoverStateMachineTest {
         assertThat(commands)
                 .containsExactly(
                         new RequestUplink(failoverVia(BRAVO, 1), false),
-                        new Prepare(failoverVia(BRAVO, 1)));
+                        new PrepareTunnel(failoverVia(BRAVO, 1)));
         submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
         assertThat(commands).containsExactly(new RerouteGuests(failoverVia(BRAVO, 1)));
         periodicPoll(Health.FAILED);
@@ -197,7 +197,7 @@ class UplinkFailoverStateMachineTest {
     }
 
     @Test
-    void lendsUplinkOnlyWhileItIsHealthy() {
+    void lendsOnlyHealthyUplink() {
         var failover = new UplinkFailover("br0", BRAVO, ALPHA, 1);
         var noLoans = new UplinkLoans(Map.of());
         assertThat(noLoans.onRequest(failover, false, uplink(Health.UNKNOWN, false)).commands())

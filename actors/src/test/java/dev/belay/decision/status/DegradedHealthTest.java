@@ -96,7 +96,7 @@ class DegradedHealthTest {
     @Test
     void failoverDrillDegradesHealthAsSoonAsItStarts() {
         var cluster = new ObservedClusterBuilder().withVms(LOCKSTEP_STATE).build();
-        var drill = Concern.drillInProgress(LOCKSTEP_STATE.primary().server());
+        var drillConcern = Concern.drillInProgress(LOCKSTEP_STATE.primary().server());
         var status =
                 HealthSummary.of(
                         new ObservedCluster(
@@ -105,7 +105,7 @@ class DegradedHealthTest {
                                 cluster.nodes(),
                                 true,
                                 List.of(),
-                                List.of(drill)));
+                                List.of(drillConcern)));
         assertThat(status.summary()).contains("drill", "alpha");
         assertThat(status.health()).isEqualTo(Health.DEGRADED);
         assertThat(status.needsAttention()).isFalse();

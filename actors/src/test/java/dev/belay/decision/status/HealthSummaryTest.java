@@ -49,7 +49,7 @@ class HealthSummaryTest {
      * protected.
      */
     @Test
-    void lostServerCausesSingleConcernThatListsAllAffectedVms() {
+    void reportsLostServerAsOneConcernWithAllAffectedVms() {
         var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
@@ -103,12 +103,12 @@ class HealthSummaryTest {
 
     @Test
     void capacityShortageIsReportedAsVmConcern() {
-        var huge = sharedDiskVm("huge", BETA, 8192, 0);
+        var hugeVm = sharedDiskVm("huge", BETA, 8192, 0);
 
         var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
-                                .withVms(huge, sharedDiskVm("web", ALPHA, 8000, 0))
+                                .withVms(hugeVm, sharedDiskVm("web", ALPHA, 8000, 0))
                                 .build());
 
         assertThat(healthSummary.concerns())

@@ -28,9 +28,9 @@ public record BackupList(Session session) {
     }
 
     /** Returns the backups and snapshots of deleted VMs, optionally filtered by VM name. */
-    public List<ObjectNode> listForDeletedVms(Optional<String> name) throws InterruptedException {
+    public List<ObjectNode> listForDeletedVms(Optional<String> vmName) throws InterruptedException {
         var rows = new ArrayList<ObjectNode>();
-        for (var vm : deletedVms(name)) {
+        for (var vm : deletedVms(vmName)) {
             for (var row :
                     fetchBackups(
                             vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
@@ -46,10 +46,10 @@ public record BackupList(Session session) {
                 && session.client().getIfExists(ApiPaths.vm(name)).isEmpty();
     }
 
-    private List<JsonNode> deletedVms(Optional<String> name) throws InterruptedException {
+    private List<JsonNode> deletedVms(Optional<String> vmName) throws InterruptedException {
         return session.client().getIfExists("/backups/deleted").stream()
                 .flatMap(response -> response.body().valueStream())
-                .filter(vm -> name.isEmpty() || name.get().equals(vm.path("vm").asText()))
+                .filter(vm -> vmName.isEmpty() || vmName.get().equals(vm.path("vm").asText()))
                 .toList();
     }
 
@@ -61,7 +61,7 @@ public record BackupList(Session session) {
         return rows;
     }
 
-    public static List<ObjectNode> filterByName(List<ObjectNode> rows, String name) {
+    public static List<ObjectNode> filterByNameOrDirectory(List<ObjectNode> rows, String name) {
         return rows.stream()
                 .filter(row ->
                         row.path("name").asText().equals(name)

@@ -27,7 +27,7 @@ public final class ArmCommands {
                     "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.")
     public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
-        @Spec private CommandSpec spec;
+        @Spec private CommandSpec commandSpec;
 
         @Option(
                 names = "--for",
@@ -49,7 +49,7 @@ public final class ArmCommands {
 
         @Override
         public Integer call() {
-            var duration = Durations.parse(spec, durationText);
+            var duration = Durations.parse(commandSpec, durationText);
             return connection.run(session -> {
                 var body = ApiClient.MAPPER.createObjectNode();
                 body.put("forSeconds", duration.toSeconds());
@@ -57,7 +57,7 @@ public final class ArmCommands {
                 Optional.ofNullable(System.getProperty("user.name"))
                         .filter(name -> !name.isBlank())
                         .ifPresent(name -> body.put("by", name));
-                printState(session, session.client().post("/disarm", body));
+                printDisarmState(session, session.client().post("/disarm", body));
             });
         }
     }
@@ -74,11 +74,11 @@ public final class ArmCommands {
         @Override
         public Integer call() {
             return connection.run(session ->
-                    printState(session, session.client().sendWithoutBody("POST", "/arm")));
+                    printDisarmState(session, session.client().sendWithoutBody("POST", "/arm")));
         }
     }
 
-    private static void printState(Session session, Response response) {
+    private static void printDisarmState(Session session, Response response) {
         session.printSummary(
                 response,
                 () ->

@@ -125,7 +125,7 @@ public final class ClusterCommand extends ApiCommand {
             // Do not wait for nodes that are down. The change completes by itself when they return.
             if (isDone.test(response.body())
                     || start.isOlderThan(TIMEOUT)
-                    || (!allReachable && haveReachableNodesDoneFirstStep(response.body()))) {
+                    || (!allReachable && areReachableNodesReadyToSwitch(response.body()))) {
                 return response;
             }
             var progress = describeProgress(response.body());
@@ -159,7 +159,7 @@ public final class ClusterCommand extends ApiCommand {
      * Returns whether each reachable node has published its key (to turn encryption on) or reopened
      * its unencrypted ports (to turn it off).
      */
-    private static boolean haveReachableNodesDoneFirstStep(JsonNode state) {
+    private static boolean areReachableNodesReadyToSwitch(JsonNode state) {
         boolean isEncryptionDesired = state.path("wanted").asBoolean();
         return state.path("nodes")
                 .valueStream()

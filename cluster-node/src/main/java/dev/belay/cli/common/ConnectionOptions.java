@@ -46,7 +46,7 @@ public final class ConnectionOptions {
             description =
                     "API URL of any node. Default: $BELAY_API, then the node you last logged in to, then "
                             + DEFAULT_API)
-    private Optional<String> api = Optional.empty();
+    private Optional<String> apiUrl = Optional.empty();
 
     @Option(
             names = "--lab",
@@ -182,7 +182,7 @@ public final class ConnectionOptions {
     private Optional<String> explicitApiUrl() {
         return labName().isPresent()
                 ? Optional.empty()
-                : api.or(() -> environment.get("BELAY_API"));
+                : apiUrl.or(() -> environment.get("BELAY_API"));
     }
 
     /** Wraps the writer to add these connection options to suggested {@code belay} commands. */
@@ -190,7 +190,7 @@ public final class ConnectionOptions {
         var options =
                 labName()
                                 .map(" --lab "::concat)
-                                .or(() -> api.map(url -> " --api " + url))
+                                .or(() -> apiUrl.map(url -> " --api " + url))
                                 .orElse("")
                         + auth.toArguments();
         return options.isEmpty() ? writer : new OptionInsertingWriter(writer, options, json);
@@ -204,7 +204,7 @@ public final class ConnectionOptions {
     }
 
     private List<URI> nodeUris() {
-        if (api.isPresent() && labName().isPresent()) {
+        if (apiUrl.isPresent() && labName().isPresent()) {
             throw new ParameterException(spec.commandLine(), "Use either --api or --lab, not both");
         }
         if (labName().isPresent()) {

@@ -72,11 +72,11 @@ public final class LoginStore {
         }
     }
 
-    public void save(URI node, String sessionToken, Optional<Fingerprint> certificate) {
+    public void save(URI node, String sessionToken, Optional<Fingerprint> certificateFingerprint) {
         var logins = read();
         logins.remove(nodeKey(node)); // Reinsert the entry so that the most recent login is last.
         var login = logins.putObject(nodeKey(node)).put(TOKEN_FIELD, sessionToken);
-        certificate.ifPresent(fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
+        certificateFingerprint.ifPresent(fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
         write(logins);
     }
 

@@ -103,7 +103,7 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
     }
 
     /** Prompts the user, and throws unless the user answers yes. */
-    public void confirm(String question) {
+    public void requireConfirmation(String question) {
         var terminal = Optional.ofNullable(System.console()).filter(Console::isTerminal);
         if (terminal.map(console -> console.readLine("%s [y/N] ", question))
                 .filter(input -> input.strip().matches("(?i)y|yes"))

@@ -8,7 +8,7 @@ import picocli.CommandLine.Option;
 
 /** Prints the recent CPU, memory, disk and network usage of a VM or server as a table. */
 public final class UsageTable {
-    private static final int RECENT_SAMPLES = 12;
+    private static final int RECENT_SAMPLE_COUNT = 12;
 
     @Option(
             names = "--day",
@@ -21,7 +21,7 @@ public final class UsageTable {
         var rows = ApiClient.MAPPER.createArrayNode();
         response.body()
                 .valueStream()
-                .skip(showLastDay ? 0 : Math.max(0, response.body().size() - RECENT_SAMPLES))
+                .skip(showLastDay ? 0 : Math.max(0, response.body().size() - RECENT_SAMPLE_COUNT))
                 .forEach(sample ->
                         rows.addObject()
                                 .put(

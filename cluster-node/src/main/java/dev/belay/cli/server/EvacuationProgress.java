@@ -54,12 +54,12 @@ public record EvacuationProgress(
 
     Response awaitEvacuated() throws InterruptedException {
         var start = TimeMark.now();
-        var lastProgress = start;
+        var lastProgressAt = start;
         Map<String, String> statusByVm = new LinkedHashMap<>();
         var seenVms = new HashSet<String>();
         var reportedDownServers = new HashSet<List<String>>();
         boolean hasSeenMaintenance = false;
-        boolean hasTransfer = false;
+        boolean isTransferring = false;
         var lastTransferReport = Duration.ZERO;
         while (true) {
             var response = session.client().get(serverPath);
@@ -83,8 +83,8 @@ public record EvacuationProgress(
                                 ? downServers()
                                 : List.<String>of();
                 if (countStuckVms(maintenance) < statusByVm.size()) {
-                    lastProgress = TimeMark.now();
-                } else if (lastProgress.isOlderThan(
+                    lastProgressAt = TimeMark.now();
+                } else if (lastProgressAt.isOlderThan(
                         downServers.isEmpty() ? STALL_TIMEOUT : STALL_TIMEOUT_IF_SERVER_DOWN)) {
                     throw incompleteEvacuationError(
                             "Server '%s' could not be fully evacuated".formatted(serverName),
@@ -99,9 +99,9 @@ public record EvacuationProgress(
             }
             if (elapsed.minus(lastTransferReport).compareTo(TRANSFER_REPORT_INTERVAL) >= 0) {
                 lastTransferReport = elapsed;
-                hasTransfer = reportTransfers(statusByVm.keySet(), elapsed);
+                isTransferring = reportTransfers(statusByVm.keySet(), elapsed);
             }
-            if (limit.isExceeded(elapsed, hasTransfer)) {
+            if (limit.isExceeded(elapsed, isTransferring)) {
                 throw incompleteEvacuationError(
                         "Server '%s' is still not evacuated after %d s"
                                 .formatted(serverName, limit.seconds()),
@@ -116,15 +116,15 @@ public record EvacuationProgress(
      * any.
      */
     private boolean reportTransfers(Set<String> vms, Duration elapsed) throws InterruptedException {
-        boolean hasTransfer = false;
+        boolean isTransferring = false;
         for (var vm : session.client().get("/vms").body()) {
             var vmName = vm.path("name").asText();
             if (vms.contains(vmName) && vm.hasNonNull("transfer")) {
                 session.report(elapsed, vmName + ": " + vm.path("explanation").asText());
-                hasTransfer = true;
+                isTransferring = true;
             }
         }
-        return hasTransfer;
+        return isTransferring;
     }
 
     private List<String> downServers() throws InterruptedException {

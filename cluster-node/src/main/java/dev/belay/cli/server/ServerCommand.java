@@ -182,7 +182,7 @@ public final class ServerCommand extends ApiCommand {
                     response,
                     () ->
                             TextTable.printFields(
-                                    session.out(), withComponentsAsFields(response.body())));
+                                    session.out(), withComponentsAsObject(response.body())));
         });
     }
 
@@ -190,7 +190,7 @@ public final class ServerCommand extends ApiCommand {
      * Returns the node's details with the {@code components} array converted to an object, because
      * {@link TextTable#printFields} spreads only objects over several lines.
      */
-    private static JsonNode withComponentsAsFields(JsonNode node) {
+    private static JsonNode withComponentsAsObject(JsonNode node) {
         var components = ApiClient.MAPPER.createObjectNode();
         for (var component : node.path("components")) {
             var reason = component.path("why").asText();

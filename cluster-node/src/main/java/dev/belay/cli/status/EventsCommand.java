@@ -50,7 +50,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
             arity = "0..1",
             paramLabel = "<name>",
             description = "Show only events for this VM or server")
-    private @Nullable String name;
+    private @Nullable String vmOrServerName;
 
     public EventsCommand(Environment environment) {
         super(environment);
@@ -83,7 +83,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
     }
 
     private String filterQuery() {
-        return (name == null ? "" : "&name=" + ApiPaths.encode(name))
+        return (vmOrServerName == null ? "" : "&name=" + ApiPaths.encode(vmOrServerName))
                 + requester.map(user -> "&by=" + ApiPaths.encode(user)).orElse("");
     }
 
@@ -132,7 +132,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
     }
 
     /** Formats an audit event, as in "Stop by ada from 10.0.8.4, login laptop". */
-    private static String describeRequest(JsonNode event) {
+    private static String formatAuditEvent(JsonNode event) {
         var credential = event.path("with").asText();
         return "%s by %s from %s%s"
                 .formatted(
@@ -157,7 +157,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
                                 entry.path("name").asText(),
                                 entry.path("event").path("type").asText(),
                                 entry.path("event").path("type").asText().equals(AUDIT_EVENT_TYPE)
-                                        ? describeRequest(entry.path("event"))
+                                        ? formatAuditEvent(entry.path("event"))
                                         : fields.isEmpty() ? "" : TextTable.formatValue(fields))
                         .stripTrailing());
     }

@@ -39,7 +39,7 @@ public final class StatusCommands {
                     connection.run(session -> {
                         var response = session.client().get("/concerns");
                         isActionRequired.set(response.body().path("act").asBoolean());
-                        session.print(response, () -> print(session.out(), response.body()));
+                        session.print(response, () -> printStatus(session.out(), response.body()));
                     });
             return isActionRequired.get() ? ConnectionOptions.EXIT_FAILURE : exitCode;
         }
@@ -48,7 +48,7 @@ public final class StatusCommands {
          * Prints the status. In the API's JSON, "sentence" is the summary and "concerns" lists the
          * open problems.
          */
-        private static void print(PrintWriter out, JsonNode status) {
+        private static void printStatus(PrintWriter out, JsonNode status) {
             var scope = status.path("scope").asText();
             out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
             for (var concern : status.path("concerns")) {
@@ -92,7 +92,7 @@ public final class StatusCommands {
                 var response =
                         session.client()
                                 .get("/servers/%s/what-if".formatted(ApiPaths.encode(node)));
-                session.print(response, () -> print(session.out(), response.body()));
+                session.print(response, () -> printForecast(session.out(), response.body()));
             });
         }
 
@@ -100,7 +100,7 @@ public final class StatusCommands {
          * Prints the forecast. In the API's JSON, "sentence" is the summary, "fates" lists the
          * outcome for each VM, and "copyOn" is the server to which a VM would then replicate.
          */
-        private static void print(PrintWriter out, JsonNode forecast) {
+        private static void printForecast(PrintWriter out, JsonNode forecast) {
             out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());
             for (var vmOutcome : forecast.path("fates")) {
                 var replicaServer = vmOutcome.path("copyOn");

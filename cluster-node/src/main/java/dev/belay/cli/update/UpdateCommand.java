@@ -115,7 +115,7 @@ public final class UpdateCommand implements Callable<Integer> {
             session.err().println("%s is already running %s.".formatted(node, releaseOfThisCli()));
         } else {
             new UpdateGuard(session).requireSafeToRestart(node);
-            checkSharedDisks(Optional.of(session.client().get("/vms")), node);
+            requireNoSharedDiskVms(Optional.of(session.client().get("/vms")), node);
             newest.ifPresent(version -> installedVersions.orElseThrow().setCurrent(version));
             restart(session, node, releaseOfThisCli());
         }
@@ -172,7 +172,7 @@ public final class UpdateCommand implements Callable<Integer> {
         session.client()
                 .tryGet("/servers")
                 .ifPresent(nodes -> UpdateGuard.checkQuorum(nodes.body(), node));
-        checkSharedDisks(session.client().tryGet("/vms"), node);
+        requireNoSharedDiskVms(session.client().tryGet("/vms"), node);
         installedVersions.orElseThrow().setCurrent(previous);
         restart(session, node, withoutPreReleaseSuffix(previous.name()));
     }
@@ -181,9 +181,9 @@ public final class UpdateCommand implements Callable<Integer> {
      * Refuses the restart if VMs with shared disks run on the node. The check is skipped if the
      * node did not respond, so that a rollback remains possible.
      */
-    private void checkSharedDisks(Optional<Response> vms, String node) {
+    private void requireNoSharedDiskVms(Optional<Response> vmsResponse, String node) {
         if (!force) {
-            vms.ifPresent(response -> UpdateGuard.checkSharedDisks(response.body(), node));
+            vmsResponse.ifPresent(response -> UpdateGuard.checkSharedDisks(response.body(), node));
         }
     }
 

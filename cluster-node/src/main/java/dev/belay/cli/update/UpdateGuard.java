@@ -37,7 +37,7 @@ record UpdateGuard(Session session) {
         while (true) {
             var vms = session.client().get("/vms").body();
             throwIfRefused(RestartRules.checkNoVmInTransition(toVms(vms)));
-            if (vms.valueStream().map(VmStatus::of).noneMatch(UpdateGuard::isSearchingForSecondary)
+            if (vms.valueStream().map(VmStatus::of).noneMatch(UpdateGuard::isWaitingForSecondServer)
                     || startTime.isOlderThan(EvacuationProgress.SECOND_SERVER_SEARCH_TIMEOUT)) {
                 return;
             }
@@ -63,7 +63,7 @@ record UpdateGuard(Session session) {
         }
     }
 
-    private static boolean isSearchingForSecondary(VmStatus vm) {
+    private static boolean isWaitingForSecondServer(VmStatus vm) {
         return vm.state().equals("Running") && vm.isMissingSecondServer();
     }
 

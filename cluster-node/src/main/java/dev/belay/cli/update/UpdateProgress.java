@@ -24,7 +24,7 @@ record UpdateProgress(
         String node,
         Map<String, VmStatus> vmsBefore,
         TimeMark restartRequestedAt,
-        WaitLimit limit) {
+        WaitLimit waitLimit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
@@ -45,9 +45,9 @@ record UpdateProgress(
 
     void awaitNodeReady(String release) throws InterruptedException {
         while (!isNodeReady()) {
-            if (limit.isExceeded(restartRequestedAt.elapsed(), false)) {
+            if (waitLimit.isExceeded(restartRequestedAt.elapsed(), false)) {
                 throw new CliException(
-                        "%s is still not ready after %d s.".formatted(node, limit.seconds()),
+                        "%s is still not ready after %d s.".formatted(node, waitLimit.seconds()),
                         "Check the log: journalctl -u belay-node. To roll back: belay update --back");
             }
             Thread.sleep(POLL_INTERVAL);
@@ -133,13 +133,13 @@ record UpdateProgress(
                     currentVms.orElse(Map.of()).values().stream()
                             .anyMatch(
                                     vm -> unprotected.contains(vm.name()) && vm.syncPercent() >= 0);
-            if (limit.isExceeded(restartRequestedAt.elapsed(), isSyncing)) {
+            if (waitLimit.isExceeded(restartRequestedAt.elapsed(), isSyncing)) {
                 var subject =
                         String.join(" and ", unprotected)
                                 + (unprotected.size() == 1 ? " is" : " are");
                 throw new CliException(
                         "Timed out after %d s: %s not protected yet."
-                                .formatted(limit.seconds(), subject),
+                                .formatted(waitLimit.seconds(), subject),
                         "Recovery continues in the background. Do not update another node until belay vm list shows all VMs as PROTECTED.");
             }
             if (lastReportedAt.isOlderThan(REPORT_INTERVAL)) {

@@ -142,7 +142,7 @@ final class SnapshotCommands {
 
         private ObjectNode findSnapshotOfDeletedVm(BackupList backupList, String snapshot)
                 throws InterruptedException {
-            var matches = BackupList.filterByName(backupList.listForDeletedVms(vmName), snapshot);
+            var matches = BackupList.filterByNameOrDirectory(backupList.listForDeletedVms(vmName), snapshot);
             if (matches.size() != 1) {
                 throw new CliException(
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
@@ -193,12 +193,12 @@ final class SnapshotCommands {
                         commandSpec.commandLine(), "Specify either <snapshot> or --undo");
             }
             if (undo) {
-                return run(this::undo);
+                return run(this::undoRevert);
             }
             return run(session -> {
                 var vmBefore = session.client().get(ApiPaths.vm(vmName)).body();
                 if (!skipConfirmation) {
-                    session.confirm(confirmationPrompt(session));
+                    session.requireConfirmation(confirmationPrompt(session));
                 }
                 session.followToCompletion(
                         session.client()
@@ -224,7 +224,7 @@ final class SnapshotCommands {
 
         private String confirmationPrompt(Session session) throws InterruptedException {
             var disksToDetach =
-                    BackupList.filterByName(new BackupList(session).listForVm(vmName), snapshot)
+                    BackupList.filterByNameOrDirectory(new BackupList(session).listForVm(vmName), snapshot)
                             .stream()
                             .flatMap(row -> row.path("detaches").valueStream())
                             .map(JsonNode::asText)
@@ -238,7 +238,7 @@ final class SnapshotCommands {
                                     : ", detaching the disks added since (" + disksToDetach + ")");
         }
 
-        private void undo(Session session) throws InterruptedException {
+        private void undoRevert(Session session) throws InterruptedException {
             var response =
                     session.client().sendWithoutBody("DELETE", ApiPaths.vm(vmName) + "/revert");
             VmOutput.printWarnings(session, response.body());
@@ -277,7 +277,7 @@ final class SnapshotCommands {
                                 + "/clone?as="
                                 + ApiPaths.encode(cloneName)
                                 + sourceSnapshot
-                                        .map(text -> "&from=" + ApiPaths.encode(text))
+                                        .map(snapshot -> "&from=" + ApiPaths.encode(snapshot))
                                         .orElse("");
                 session.followToCompletion(session.client().openStream("POST", path), vmName);
                 session.printSummary(

@@ -34,10 +34,10 @@ final class VmBackupsCommand extends VmSubcommand {
         if (vmName.isPresent() || forDeletedVms) {
             return run(session -> {
                 var backupList = new BackupList(session);
-                boolean listsDeletedVms =
+                boolean useDeletedVmList =
                         forDeletedVms || backupList.isDeletedVmWithBackups(vmName.get());
                 backupList.print(
-                        listsDeletedVms
+                        useDeletedVmList
                                 ? backupList.listForDeletedVms(vmName)
                                 : backupList.listForVm(vmName.get()),
                         false,

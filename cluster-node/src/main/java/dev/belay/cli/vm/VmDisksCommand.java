@@ -64,7 +64,7 @@ final class VmDisksCommand extends VmSubcommand {
                         session,
                         files.stream().filter(file -> file.path("free").asBoolean()).toList());
             } else {
-                session.print(withFiles(response, files), () -> printFiles(session, files));
+                session.print(replaceFileList(response, files), () -> printFiles(session, files));
             }
             for (var unreachableServer : response.body().path("silent")) {
                 session.err()
@@ -75,7 +75,7 @@ final class VmDisksCommand extends VmSubcommand {
         });
     }
 
-    private static Response withFiles(Response response, List<JsonNode> files) {
+    private static Response replaceFileList(Response response, List<JsonNode> files) {
         var body = response.body().<ObjectNode>deepCopy();
         body.putArray("disks").addAll(files);
         return new Response(response.status(), body.toString(), body, response.isUpToDate());

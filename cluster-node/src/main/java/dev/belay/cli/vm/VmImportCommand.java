@@ -107,7 +107,7 @@ final class VmImportCommand extends VmSubcommand {
                                 "POST",
                                 "/imports",
                                 Optional.of(ApiClient.Content.json(requestBody())))) {
-            var completion =
+            var finalUpdate =
                     session.followProgress(
                                     lines,
                                     String.valueOf(path.getFileName()),
@@ -117,7 +117,7 @@ final class VmImportCommand extends VmSubcommand {
                                     new CliException(
                                             "Lost the connection to the server that was importing the VM.",
                                             "Check belay vm list, and retry if the VM is missing."));
-            return ApiClient.MAPPER.readTree(completion.toJson());
+            return ApiClient.MAPPER.readTree(finalUpdate.toJson());
         }
     }
 

@@ -13,14 +13,14 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Polls a VM until it reaches a target state, and reports each change on stderr. */
-record VmProgress(Session session, String vmName, WaitLimit limit) {
+record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
     /** Blocks until the VM is in one of the states and the additional condition holds. */
     Response awaitState(Set<String> targetStates, Predicate<Response> condition)
             throws InterruptedException {
-        var start = TimeMark.now();
+        var startedAt = TimeMark.now();
         var lastExplanation = "";
         var elapsedAtLastReport = Duration.ZERO;
         while (true) {
@@ -35,7 +35,7 @@ record VmProgress(Session session, String vmName, WaitLimit limit) {
             if (targetStates.contains(state) && condition.test(response) && response.isUpToDate()) {
                 return response;
             }
-            var elapsed = start.elapsed();
+            var elapsed = startedAt.elapsed();
             boolean isCopying = response.body().hasNonNull("transfer");
             // While data is being copied, the numbers in the explanation change with every poll. Do
             // not report that as a change.
@@ -48,8 +48,8 @@ record VmProgress(Session session, String vmName, WaitLimit limit) {
                 var detail = hasChanged || isCopying ? ". " + explanation : ", still waiting";
                 session.report(elapsed, vmName + ": " + state + detail);
             }
-            if (limit.isExceeded(elapsed, isCopying)) {
-                long seconds = limit.seconds();
+            if (waitLimit.isExceeded(elapsed, isCopying)) {
+                long seconds = waitLimit.seconds();
                 throw new CliException(
                         "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
                                 .formatted(

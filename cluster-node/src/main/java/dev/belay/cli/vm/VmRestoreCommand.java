@@ -36,7 +36,7 @@ final class VmRestoreCommand extends VmSubcommand {
             paramLabel = "<directory>",
             description =
                     "Backup directory. The path must be the same on this machine and on the VM's servers")
-    private Path directory;
+    private Path backupPath;
 
     @Option(
             names = "--as",
@@ -82,10 +82,10 @@ final class VmRestoreCommand extends VmSubcommand {
      * in place.
      */
     private void restore(Session session) throws InterruptedException {
-        var backup = BackupVerifier.requireReadable(directory);
+        var backup = BackupVerifier.requireReadable(backupPath);
         if (!backup.looksLikeBackup()) {
             throw new CliException(
-                    "There is no backup in %s: it has no vm.json.".formatted(directory),
+                    "There is no backup in %s: it has no vm.json.".formatted(backupPath),
                     "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
         }
         // Check for a name conflict first, because verifying the backup may take a long time.
@@ -118,7 +118,7 @@ final class VmRestoreCommand extends VmSubcommand {
     private void verifyAndRestore(
             Session session, BackupDirectory backup, String name, boolean vmExists)
             throws InterruptedException {
-        verify(session, backup);
+        verifyBackup(session, backup);
         var spec = buildSpec(session, backup);
         var apiPath = "/vms?start=" + !noStart;
         Response response;
@@ -170,7 +170,7 @@ final class VmRestoreCommand extends VmSubcommand {
         }
     }
 
-    private static void verify(Session session, BackupDirectory backup) {
+    private static void verifyBackup(Session session, BackupDirectory backup) {
         var verifier = new BackupVerifier(session.err());
         var verification = verifier.verify(backup);
         switch (verification.result()) {
@@ -215,7 +215,7 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     private CliException withRestoreHint(CliException refusal, ObjectNode spec) {
-        var originalSpecFile = directory.resolve(BackupDirectory.SPEC_FILE);
+        var originalSpecFile = backupPath.resolve(BackupDirectory.SPEC_FILE);
         var editHint =
                 "copy %s, edit the copy, and restore with -f <copy>.".formatted(originalSpecFile);
         for (int i = 0; i < spec.path("disks").size(); i++) {

@@ -21,7 +21,7 @@ final class VmSelection {
             description = "All VMs in the cluster, including any that were already stopped")
     private boolean allVms;
 
-    interface Request {
+    interface RequestSender {
         Response send(String vm) throws InterruptedException;
     }
 
@@ -33,14 +33,14 @@ final class VmSelection {
      * Sends the request for every VM before handling any response. A failed request does not affect
      * the other VMs; the last failure is thrown at the end.
      */
-    void sendToEach(Session session, Request request, ResponseHandler handler)
+    void sendToEach(Session session, RequestSender sender, ResponseHandler handler)
             throws InterruptedException {
         Map<String, Response> responses = new LinkedHashMap<>();
         CliException lastFailure = null;
         var selectedVms = selectedVms(session);
         for (var vm : selectedVms) {
             try {
-                responses.put(vm, request.send(vm));
+                responses.put(vm, sender.send(vm));
             } catch (CliException e) {
                 if (selectedVms.size() == 1) {
                     throw e;

@@ -75,8 +75,8 @@ final class VmTerminalCommand extends VmSubcommand {
     private static final class DetachableInput extends FilterInputStream {
         private boolean detached;
 
-        DetachableInput(InputStream keys) {
-            super(keys);
+        DetachableInput(InputStream keyboard) {
+            super(keyboard);
         }
 
         /**

@@ -38,7 +38,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
 
     public AccessControl(ApiContext api, AccountStore accounts) {
         var endpoint = api.endpoint();
-        authenticator = new Authenticator(endpoint.sharedToken(), accounts, Clock.systemUTC());
+        authenticator = new Authenticator(endpoint.tokenAuth(), accounts, Clock.systemUTC());
         crossSiteCheck = new CrossSiteCheck(endpoint, api.reader().nodes(), Path.of("/"));
         rateLimiter = new RequestRateLimiter(api.limits().rate(), System::nanoTime);
     }
@@ -62,7 +62,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
         }
         return authenticator
                 .authenticate(request)
-                .map(caller -> authorize(request, caller, operation, handler))
+                .map(caller -> authorizeCaller(request, caller, operation, handler))
                 .orElseGet(() ->
                         completeWithProblem(
                                 request,
@@ -70,7 +70,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                                 RawHeader.create("WWW-Authenticate", "Bearer")));
     }
 
-    private Route authorize(
+    private Route authorizeCaller(
             HttpRequest request,
             Caller caller,
             Optional<Operation> operation,
@@ -137,7 +137,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
         if (operation.isVmScoped()) {
             return Optional.of(RouteTable.nameParameter(request))
                     .filter(vm -> !permissions.appliesTo(vm))
-                    .map(caller::accessDenied);
+                    .map(caller::accessDeniedProblem);
         }
         return operation.isClusterWideChange() && !permissions.isForAllVms()
                 ? Optional.of(

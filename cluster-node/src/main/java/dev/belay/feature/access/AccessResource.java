@@ -92,14 +92,14 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
      *
      * @param code the single-use code for choosing a password. If the node has a self-signed
      *     certificate, a dot and the certificate's fingerprint are appended.
-     * @param api the URL of the API at which to redeem the code
+     * @param apiUrl the URL of the API at which to redeem the code
      */
     public record InvitationView(
             String name,
             Role role,
             List<String> vms,
             @WireName("word") String code,
-            String api,
+            @WireName("api") String apiUrl,
             @WireName("end") Instant expiresAt) {}
 
     /**
@@ -312,7 +312,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                 statusPath,
                                 "Retrying is safe: duplicates are rejected, and nothing is removed twice",
                                 true),
-                        store.request(command, caller.auditEvent(command)),
+                        store.request(command, caller.auditRecord(command)),
                         AccessResource::toProblem);
     }
 

@@ -94,7 +94,7 @@ final class Authenticator {
     }
 
     private Optional<Caller> identifyWithoutToken(HttpRequest request, Accounts currentAccounts) {
-        if (isRoot(request)) {
+        if (isFromRootOrNodeUser(request)) {
             return Optional.of(Caller.ROOT);
         }
         boolean isLocal = remoteAddress(request).filter(InetAddress::isLoopbackAddress).isPresent();
@@ -105,7 +105,7 @@ final class Authenticator {
                 : Optional.empty();
     }
 
-    private static boolean isRoot(HttpRequest request) {
+    private static boolean isFromRootOrNodeUser(HttpRequest request) {
         return PROXY_HEADERS.stream().noneMatch(name -> request.getHeader(name).isPresent())
                 && request.getAttribute(SocketPeer.KEY)
                         .filter(SocketPeer::isRootOrNodeUser)

@@ -33,7 +33,7 @@ final class LoginThrottle {
      */
     private static final long WARNING_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
-    private static final int MAX_ENTRIES = 10_000;
+    private static final int MAX_COUNTERS = 10_000;
 
     /** Ordered from least to most recently used. */
     private final Map<Key, FailureCount> failureCounts = new LinkedHashMap<>(16, 0.75f, true);
@@ -79,7 +79,7 @@ final class LoginThrottle {
         keys.forEach(key ->
                 failureCounts.put(
                         key, new FailureCount(currentCount(key, now).failures() + 1, now)));
-        while (failureCounts.size() > MAX_ENTRIES) {
+        while (failureCounts.size() > MAX_COUNTERS) {
             failureCounts.remove(failureCounts.keySet().iterator().next());
         }
         return Optional.empty();

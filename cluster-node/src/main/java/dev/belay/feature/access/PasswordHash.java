@@ -73,7 +73,7 @@ final class PasswordHash {
         if (clusterVersion < PHC_MIN_CLUSTER_VERSION) {
             return base64.encodeToString(salt)
                     + "$"
-                    + base64.encodeToString(derive(password, salt, LEGACY_COST, HASH_BYTES));
+                    + base64.encodeToString(computeHash(password, salt, LEGACY_COST, HASH_BYTES));
         }
         var unpadded = base64.withoutPadding();
         return "$argon2id$v=19$m=%s,t=%s,p=%s$%s$%s"
@@ -82,7 +82,7 @@ final class PasswordHash {
                         CURRENT_COST.iterations(),
                         CURRENT_COST.lanes(),
                         unpadded.encodeToString(salt),
-                        unpadded.encodeToString(derive(password, salt, CURRENT_COST, HASH_BYTES)));
+                        unpadded.encodeToString(computeHash(password, salt, CURRENT_COST, HASH_BYTES)));
     }
 
     /** Returns empty if the text is malformed or its cost is out of bounds. */
@@ -113,10 +113,10 @@ final class PasswordHash {
     }
 
     boolean matches(String password) {
-        return MessageDigest.isEqual(derive(password, salt, cost, hash.length), hash);
+        return MessageDigest.isEqual(computeHash(password, salt, cost, hash.length), hash);
     }
 
-    private static byte[] derive(String password, byte[] salt, Cost cost, int length) {
+    private static byte[] computeHash(String password, byte[] salt, Cost cost, int length) {
         var generator = new Argon2BytesGenerator();
         generator.init(
                 new Argon2Parameters.Builder(Argon2Parameters.ARGON2_id)

@@ -77,12 +77,12 @@ final class Passwords {
      */
     static boolean verify(String password, Optional<SecretHash> storedHash) {
         return runOnHashingThread(() -> {
-            var hash = storedHash.map(SecretHash::hash).flatMap(PasswordHash::parse);
-            if (storedHash.isPresent() && hash.isEmpty()) {
+            var parsedHash = storedHash.map(SecretHash::hash).flatMap(PasswordHash::parse);
+            if (storedHash.isPresent() && parsedHash.isEmpty()) {
                 LOG.warn(
                         "A login failed because the stored password hash is malformed or too expensive. Reset the password: belay user reset <name>");
             }
-            return hash.orElse(PasswordHash.DUMMY).matches(password) && hash.isPresent();
+            return parsedHash.orElse(PasswordHash.DUMMY).matches(password) && parsedHash.isPresent();
         });
     }
 

@@ -59,7 +59,7 @@ public final class SessionResource implements Resource {
         this.accountStore = accountStore;
         this.reader = api.reader();
         this.replyAwaiter = api.replyAwaiter();
-        this.sharedTokenAuth = api.endpoint().sharedToken();
+        this.sharedTokenAuth = api.endpoint().tokenAuth();
         this.authenticator = new Authenticator(sharedTokenAuth, accountStore, Clock.systemUTC());
         this.endpoint = api.endpoint();
     }
@@ -324,12 +324,12 @@ public final class SessionResource implements Resource {
     private HttpResponse sessionResponse(Caller caller, Optional<String> sessionToken) {
         return Responses.json(200, view(caller))
                 .addHeaders(
-                        sessionToken.map(this::setCookieHeader).stream()
+                        sessionToken.map(this::sessionCookieHeader).stream()
                                 .map(HttpHeader.class::cast)
                                 .toList());
     }
 
-    private HttpHeader setCookieHeader(String sessionToken) {
+    private HttpHeader sessionCookieHeader(String sessionToken) {
         return RawHeader.create(
                 "Set-Cookie",
                 "%s=%s; Path=/; HttpOnly; SameSite=Strict%s"
@@ -369,7 +369,7 @@ public final class SessionResource implements Resource {
                 new ReplyAwaiter.RequestInfo("logout", "/api/v1/session", outcome, true),
                 accountStore
                         .tokenSessions()
-                        .revoke(session, caller.auditEventForType(RevokeSession.class)),
+                        .revoke(session, caller.auditRecordForType(RevokeSession.class)),
                 ReplyAwaiter.asConflict(outcome + "."));
     }
 

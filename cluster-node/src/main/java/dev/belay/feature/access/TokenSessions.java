@@ -41,7 +41,7 @@ public final class TokenSessions {
     private static final Duration LIFETIME = Duration.ofHours(12);
     private static final Duration MAX_CLOCK_SKEW = Duration.ofHours(1);
 
-    private static final int REPLICATION_MIN_CLUSTER_VERSION = 4;
+    private static final int MIN_VERSION_FOR_REPLICATION = 4;
 
     private final ClusterReader reader;
     private final EntityRequests entities;
@@ -84,19 +84,19 @@ public final class TokenSessions {
     }
 
     /**
-     * Ends a session on this node immediately. If storing the revocation fails, {@link #sync}
+     * Ends a session on this node immediately. If storing the revocation fails, {@link #syncRevocations}
      * retries.
      */
     CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, AuditRecord audit) {
-        localRevocations.updateAndGet(current -> current.with(List.of(session)));
+        localRevocations.updateAndGet(current -> current.withRevoked(List.of(session)));
         return HandlerGroup.runOnPlatformThread("save-logouts", this::save)
                 .thenCompose(_ -> replicate(session, Optional.of(audit)));
     }
 
     /** Exchanges revocations between this node's file and the cluster log. This method blocks. */
-    void sync() {
+    void syncRevocations() {
         var replicated = replicatedRevocations();
-        localRevocations.updateAndGet(current -> current.with(replicated.sessions()));
+        localRevocations.updateAndGet(current -> current.withRevoked(replicated.sessions()));
         try {
             for (var session : localRevocations().sessions()) {
                 if (session.expiresAt().isAfter(clock.instant())
@@ -120,7 +120,7 @@ public final class TokenSessions {
 
     private CompletionStage<Reply<RevokedSessions>> replicate(
             TokenSession session, Optional<AuditRecord> audit) {
-        return reader.clusterVersion() < REPLICATION_MIN_CLUSTER_VERSION
+        return reader.clusterVersion() < MIN_VERSION_FOR_REPLICATION
                 ? CompletableFuture.completedFuture(new Reply.Done<>(localRevocations()))
                 : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), audit);
     }
@@ -147,7 +147,7 @@ public final class TokenSessions {
      */
     private static RevokedSessions load(Path file) {
         try {
-            return RevokedSessions.NONE.with(
+            return RevokedSessions.NONE.withRevoked(
                     Files.readAllLines(file, ISO_8859_1).stream()
                             .flatMap(line -> TokenSession.parse(line).stream())
                             .toList());

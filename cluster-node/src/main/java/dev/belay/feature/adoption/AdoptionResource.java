@@ -159,7 +159,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                                                 api,
                                                 creator::checkVmLimitAndConflicts,
                                                 creator::sendRequest,
-                                                creator::orphanedDisks,
+                                                creator::availableOrphanedDisks,
                                                 stagingArea,
                                                 progress)
                                         .run(task);

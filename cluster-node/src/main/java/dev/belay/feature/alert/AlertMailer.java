@@ -161,7 +161,7 @@ final class AlertMailer {
             Duration timeout,
             CompletableFuture<String> serverResponse) {
         try {
-            transmit(alert, recipient, Session.getInstance(properties(timeout)), serverResponse);
+            transmit(alert, recipient, Session.getInstance(smtpProperties(timeout)), serverResponse);
         } catch (MessagingException | IOException | RuntimeException | LinkageError e) {
             serverResponse.completeExceptionally(e);
         }
@@ -202,7 +202,7 @@ final class AlertMailer {
         }
     }
 
-    private Properties properties(Duration timeout) {
+    private Properties smtpProperties(Duration timeout) {
         // The socket timeouts exceed the overall timeout, so that send() times out first and
         // reports the error.
         var socketTimeoutMillis = String.valueOf(timeout.plusMinutes(1).toMillis());

@@ -80,21 +80,21 @@ final class AlertOutbox implements AlertChannel {
      * <p>An opening alert is dropped if its concern has ended and no resolution is queued here. In
      * that case, another node has already reported the resolution.
      *
-     * @param openIds the IDs of the open concerns
+     * @param openConcernIds the IDs of the open concerns
      * @param isSuperseded tests whether a concern has ended even though its ID is in {@code
      *     openIds}
      */
-    synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
+    synchronized void suppressOutdated(Set<String> openConcernIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
                 pendingByConcernId.values().stream()
                         .flatMap(List::stream)
                         .filter(alert ->
                                 alert.isResolution()
-                                        && openIds.contains(alert.concern().id())
+                                        && openConcernIds.contains(alert.concern().id())
                                         && !isSuperseded.test(alert.concern()))
                         .collect(toSet());
         pendingByConcernId.forEach((id, queuedAlerts) -> {
-            if (!openIds.contains(id) && !queuedAlerts.getLast().isResolution()) {
+            if (!openConcernIds.contains(id) && !queuedAlerts.getLast().isResolution()) {
                 queuedAlerts.removeLast();
             }
         });

@@ -7,7 +7,7 @@ import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.alert.Alert;
-import dev.belay.decision.alert.AlertResolution;
+import dev.belay.decision.alert.ResolutionChecker;
 import dev.belay.decision.alert.AlertSenderElection;
 import dev.belay.decision.alert.AlertTracker;
 import dev.belay.decision.status.Concern;
@@ -60,7 +60,7 @@ final class AlertService {
     private final List<AlertChannel> channels = new ArrayList<>();
     private final List<PeriodicTask> tasks = new ArrayList<>();
     private final TimeMark startedAt = TimeMark.now();
-    private boolean isReady; // Accessed only by the evaluation thread.
+    private boolean isCatchUpWaitOver; // Accessed only by the evaluation thread.
     private volatile AlertTracker tracker;
 
     /**
@@ -139,10 +139,10 @@ final class AlertService {
     }
 
     private void evaluate() {
-        if (!isReady) {
+        if (!isCatchUpWaitOver) {
             // Until this node has read the cluster log, concerns would wrongly appear new or
             // resolved.
-            isReady = reader.isCaughtUp() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
+            isCatchUpWaitOver = reader.isCaughtUp() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
             return;
         }
         var cluster = ClusterObserver.observe(reader);
@@ -153,8 +153,8 @@ final class AlertService {
                         .map(ObservedNode::name)
                         .filter(node -> reader.latestReportOf(node).isPresent())
                         .collect(toSet());
-        var resolution =
-                new AlertResolution(
+        var checker =
+                new ResolutionChecker(
                         cluster,
                         conditions,
                         reader.state(Singletons.BACKUP_PLANS),
@@ -164,7 +164,7 @@ final class AlertService {
                 tracker.update(
                         concerns,
                         concern ->
-                                resolution
+                                checker
                                         .outcome(concern)
                                         .filter(_ -> !isAboutUntriedChannel(concern)),
                         clock.instant(),
@@ -184,9 +184,9 @@ final class AlertService {
         outboxes.forEach(outbox ->
                 outbox.suppressOutdated(
                         trackedConcernIds,
-                        concern -> AlertTracker.isSuperseded(concern, resolution::outcome)));
+                        concern -> AlertTracker.isSuperseded(concern, checker::outcome)));
         var undeliveredConcernIds = undeliveredConcernIds();
-        deliveredAlerts.write(
+        deliveredAlerts.writeAsync(
                 tracker.openAlerts().stream()
                         .filter(alert -> !undeliveredConcernIds.contains(alert.concern().id()))
                         .toList());

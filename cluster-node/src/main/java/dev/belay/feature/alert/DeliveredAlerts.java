@@ -66,7 +66,7 @@ final class DeliveredAlerts {
         }
     }
 
-    void write(List<Alert> alerts) {
+    void writeAsync(List<Alert> alerts) {
         if (!lastWritten.equals(Optional.of(alerts))) {
             lastWritten = Optional.of(alerts);
             writer.execute(() -> {

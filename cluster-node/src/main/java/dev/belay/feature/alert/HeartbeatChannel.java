@@ -1,7 +1,7 @@
 package dev.belay.feature.alert;
 
 import dev.belay.decision.alert.Alert;
-import dev.belay.decision.alert.AlertResolution;
+import dev.belay.decision.alert.ResolutionChecker;
 import dev.belay.model.ServerName;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
@@ -94,7 +94,7 @@ final class HeartbeatChannel implements AlertChannel {
     /** Returns the ID under which the cluster status lists a failure of this channel. */
     @Override
     public String failureConcernId(ServerName node) {
-        return AlertResolution.HEARTBEAT_ID_PREFIX + name;
+        return ResolutionChecker.HEARTBEAT_ID_PREFIX + name;
     }
 
     @Override

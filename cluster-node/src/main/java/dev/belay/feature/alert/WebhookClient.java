@@ -59,7 +59,7 @@ final class WebhookClient {
      */
     static String send(Payload payload) throws InterruptedException {
         // Use a platform thread, because a DNS lookup would block a virtual thread's carrier.
-        var call = new FutureTask<>(() -> sendAndDescribeError(payload));
+        var call = new FutureTask<>(() -> sendAndReturnAnyError(payload));
         Threads.daemon("web-call").start(call);
         try {
             return redact(
@@ -75,7 +75,7 @@ final class WebhookClient {
         }
     }
 
-    private static String sendAndDescribeError(Payload payload)
+    private static String sendAndReturnAnyError(Payload payload)
             throws IOException, InterruptedException {
         var userInfo = USER_INFO.matcher(payload.url());
         var request = HttpRequest.newBuilder().header("User-Agent", "Belay");
@@ -148,8 +148,8 @@ final class WebhookClient {
      */
     private static String redact(String text, String url) {
         var result = text;
-        for (var part : url.replaceFirst("^https?://[^/?#]*", "").split("[/?&=]", -1)) {
-            result = part.length() < MIN_SECRET_LENGTH ? result : result.replace(part, "…");
+        for (var segment : url.replaceFirst("^https?://[^/?#]*", "").split("[/?&=]", -1)) {
+            result = segment.length() < MIN_SECRET_LENGTH ? result : result.replace(segment, "…");
         }
         return AlertText.toSingleLine(result);
     }

@@ -188,16 +188,16 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
      * Finds a backup or snapshot by its name or path. Throws an API conflict error unless there is
      * exactly one match.
      */
-    BackupView find(BackupOwner owner, String name) {
-        return select(owner.vm(), list(owner), name);
+    BackupView find(BackupOwner owner, String nameOrPath) {
+        return requireSingleMatch(owner.vm(), list(owner), nameOrPath);
     }
 
-    static BackupView select(VmName vm, List<BackupView> views, String name) {
-        var matches = views.stream().filter(backup -> backup.matches(name)).toList();
+    static BackupView requireSingleMatch(VmName vm, List<BackupView> views, String nameOrPath) {
+        var matches = views.stream().filter(backup -> backup.matches(nameOrPath)).toList();
         if (matches.isEmpty()) {
             throw SnapshotResource.conflict(
                     "VM '%s' has no snapshot or backup '%s' on a server that is up."
-                            .formatted(vm, QueryParameters.toDisplayText(name)),
+                            .formatted(vm, QueryParameters.toDisplayText(nameOrPath)),
                     "List them: belay vm backups " + vm);
         }
         var choices =
@@ -208,7 +208,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
         if (choices.size() > 1) {
             throw SnapshotResource.conflict(
                     "VM '%s' has %d snapshots or backups named '%s'."
-                            .formatted(vm, choices.size(), QueryParameters.toDisplayText(name)),
+                            .formatted(vm, choices.size(), QueryParameters.toDisplayText(nameOrPath)),
                     "Specify the directory instead: " + String.join(", ", choices));
         }
         return matches.getFirst();

@@ -41,7 +41,7 @@ final class BackupParametersFactory {
                                 spec.name(),
                                 TIMESTAMP_FORMAT.format(now));
         return new BackupParameters(
-                directory, restoreSpecJson(spec, directory), keepCount, directoriesInUse(reader));
+                directory, specJsonForRestore(spec, directory), keepCount, directoriesInUse(reader));
     }
 
     /**
@@ -66,7 +66,7 @@ final class BackupParametersFactory {
      * Returns the specification in the user-facing format. Each mirrored disk in the result refers
      * to its image in the backup.
      */
-    private static String restoreSpecJson(VmSpec spec, String directory) {
+    private static String specJsonForRestore(VmSpec spec, String directory) {
         // The original may be an adopted VM, which libvirt launches. A restored or cloned VM is
         // always launched by Belay.
         var fields =

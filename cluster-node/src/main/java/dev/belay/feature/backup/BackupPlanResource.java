@@ -37,7 +37,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  */
 public record BackupPlanResource(ApiContext api, BackupOwners owners) implements Resource {
     private static final int MAX_DIRECTORY_LENGTH = 200;
-    private static final String DEFAULT_TIME = "03:00";
+    private static final String DEFAULT_TIME_OF_DAY = "03:00";
 
     /**
      * A backup plan as the API shows it.
@@ -76,11 +76,11 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
 
     private HttpResponse list(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        return api.respondWith(views(api.state(Singletons.BACKUP_PLANS), Caller.of(request)));
+        return api.respondWith(toAccessibleViews(api.state(Singletons.BACKUP_PLANS), Caller.of(request)));
     }
 
     private HttpResponse setPlan(String name, HttpRequest request) {
-        var caller = validateAndAuthorize(request);
+        var caller = validateQueryAndAuthorizeCaller(request);
         var schedule =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -104,7 +104,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
      * rejected as a likely typo.
      */
     private HttpResponse removePlan(String name, HttpRequest request) {
-        var caller = validateAndAuthorize(request);
+        var caller = validateQueryAndAuthorizeCaller(request);
         var vm = VmResource.parseName(name);
         var command = new PlanBackups(vm, Optional.empty());
         if (api.state(Singletons.BACKUP_PLANS).find(vm).isEmpty()) {
@@ -113,7 +113,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         return submit(caller, command);
     }
 
-    private static Caller validateAndAuthorize(HttpRequest request) {
+    private static Caller validateQueryAndAuthorizeCaller(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         BackupResource.requireAccessToAllVms(caller);
@@ -138,7 +138,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                 Amounts.MAX_TIME_ZONE_LENGTH,
                                 "a time of day like 03:00",
                                 text -> text.matches(Amounts.TIME_OF_DAY_REGEX))
-                        .orElse(DEFAULT_TIME)
+                        .orElse(DEFAULT_TIME_OF_DAY)
                         .split(":", -1);
         return new DailySchedule(
                 directory,
@@ -159,17 +159,17 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                         .request(
                                                 Singletons.BACKUP_PLANS,
                                                 command,
-                                                Optional.of(caller.auditEvent(command))),
+                                                Optional.of(caller.auditRecord(command))),
                                 ReplyAwaiter.asProblemByReason(
                                         Code.CONFLICT, "Nothing was changed."));
-        return Responses.json(200, views(plans, caller));
+        return Responses.json(200, toAccessibleViews(plans, caller));
     }
 
     /**
      * A plan that was inherited from an earlier VM with the same name is shown without that VM's
      * results.
      */
-    private List<BackupPlanView> views(BackupPlans plans, Caller caller) {
+    private List<BackupPlanView> toAccessibleViews(BackupPlans plans, Caller caller) {
         var now = Instant.now();
         return plans.plans().stream()
                 .filter(plan -> caller.canAccess(plan.vm()))

@@ -100,7 +100,7 @@ final class BackupReconciler {
                         .filter(member -> member.role().equals("server"))
                         .allMatch(server -> replies.containsKey(server.name()));
         for (var backup : catalog.merge(owner, replies)) {
-            if (backup.snapshot() && !backup.servers().isEmpty() && isUnrecorded(backup)) {
+            if (backup.snapshot() && !backup.servers().isEmpty() && existsWithoutRecord(backup)) {
                 var record =
                         new SnapshotRecord(
                                 UUID.randomUUID().toString(),
@@ -122,7 +122,7 @@ final class BackupReconciler {
      * Returns whether the snapshot exists but has no record. The owner is looked up again, because
      * the snapshot may have been removed during the scan.
      */
-    private boolean isUnrecorded(BackupCatalog.BackupView backup) {
+    private boolean existsWithoutRecord(BackupCatalog.BackupView backup) {
         var owner = owners.findById(backup.vmId()).orElseThrow();
         return owner.diskNamesByBackup().keySet().stream()
                         .anyMatch(name -> backup.directory().endsWith("/" + name))

@@ -86,8 +86,8 @@ final class BackupScheduler {
      * aborted, in which case it stays due.
      */
     private Optional<RecordAttempt> runBackup(BackupPlan plan) throws InterruptedException {
-        var state = findVmReadyForBackup(plan.vm());
-        if (state.isEmpty()) {
+        var vmState = findVmReadyForBackup(plan.vm());
+        if (vmState.isEmpty()) {
             return Optional.empty();
         }
         var schedule = plan.schedule();
@@ -95,13 +95,13 @@ final class BackupScheduler {
         var parameters =
                 BackupParametersFactory.create(
                         reader,
-                        state.get().vm().spec(),
+                        vmState.get().vm().spec(),
                         schedule.directory(),
                         schedule.keep(),
                         startedAt);
         LOG.info("starting daily backup of {} to {}", plan.vm(), parameters.directory());
         return new BackupMonitor(system, clock, startedAt, () -> shouldContinue(plan))
-                .awaitResult(backupService.start(state.get(), parameters, BackupOptions.DAILY))
+                .awaitResult(backupService.start(vmState.get(), parameters, BackupOptions.DAILY))
                 .map(attempt -> new RecordAttempt(plan.vm(), plan.createdAt(), attempt));
     }
 

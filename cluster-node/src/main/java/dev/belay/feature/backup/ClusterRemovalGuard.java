@@ -22,14 +22,14 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
 
     @Override
-    public void remove(String directory, Removal removal) throws IOException {
+    public void remove(String backupDirectory, Removal removal) throws IOException {
         if (reader.clusterVersion() < BackupLocks.MIN_CLUSTER_VERSION) {
             removal.run(BackupParametersFactory.directoriesInUse(reader));
             return;
         }
         var lockId = UUID.randomUUID().toString();
         try {
-            var updatedLocks = updateLocks(new BackupLocks.LockBackup(lockId, directory, true));
+            var updatedLocks = updateLocks(new BackupLocks.LockBackup(lockId, backupDirectory, true));
             // Wait until this node has read the cluster log up to the lock. Just before the lock
             // was taken, a restore may have created a VM and released its pin. That VM may need the
             // backup, so it must be visible to this node.

@@ -58,13 +58,13 @@ record FileSystemFreeze(
             return withNotFrozenWarning(
                     startBackup.get(), "the VM is in lockstep or still syncing");
         }
-        Reply<RemoteStreams> reply;
+        Reply<RemoteStreams> freezeReply;
         try {
-            reply = HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILES), timeout);
+            freezeReply = HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILES), timeout);
         } catch (RuntimeException _) {
-            reply = Reply.conflict("the guest agent did not respond in time");
+            freezeReply = Reply.conflict("the guest agent did not respond in time");
         }
-        return switch (reply) {
+        return switch (freezeReply) {
             case Reply.Done<RemoteStreams>(var freezeStream) ->
                     startThenThaw(freezeStream, startBackup);
             case Reply.Refused<RemoteStreams>(_, var reason) ->

@@ -188,11 +188,11 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         directory,
                         () ->
                                 TaskRegistry.chain(
-                                        verify(server, directory),
-                                        finalLine -> run(action, finalLine)));
+                                        startVerification(server, directory),
+                                        finalLine -> applyToVerifiedBackup(action, finalLine)));
     }
 
-    private Source<ProgressLine, ?> verify(ServerName server, String directory) {
+    private Source<ProgressLine, ?> startVerification(ServerName server, String directory) {
         var reply =
                 HandlerGroup.await(
                         api.servers()
@@ -206,7 +206,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
     }
 
-    private static Source<ProgressLine, ?> run(RestoreAction action, ProgressLine finalLine) {
+    private static Source<ProgressLine, ?> applyToVerifiedBackup(RestoreAction action, ProgressLine finalLine) {
         var fields = finalLine.result();
         return action.run(
                 fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());

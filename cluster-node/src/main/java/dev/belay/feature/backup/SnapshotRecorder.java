@@ -79,7 +79,7 @@ public final class SnapshotRecorder {
             HandlerGroup.await(
                     recordOutcome(
                             vm,
-                            attempt.failedWith(ExceptionMapper.toProblem(e, "snapshot").detail())));
+                            attempt.asFailed(ExceptionMapper.toProblem(e, "snapshot").detail())));
             throw e;
         }
     }
@@ -95,7 +95,7 @@ public final class SnapshotRecorder {
                                                 ? "The snapshot was canceled"
                                                 : "Lost the connection to the server that was saving it")
                                 .thenCompose(
-                                        cause -> recordOutcome(vm, attempt.failedWith(cause))));
+                                        cause -> recordOutcome(vm, attempt.asFailed(cause))));
     }
 
     private CompletionStage<?> onProgress(
@@ -103,10 +103,10 @@ public final class SnapshotRecorder {
         if (progress.done()) {
             return recordOutcome(
                     vm,
-                    attempt.savedIn(new ServerName(progress.server()), progress.backupDirectory()));
+                    attempt.asSaved(new ServerName(progress.server()), progress.backupDirectory()));
         }
         return progress.error().isPresent()
-                ? recordOutcome(vm, attempt.failedWith(progress.error().get()))
+                ? recordOutcome(vm, attempt.asFailed(progress.error().get()))
                 : CompletableFuture.allOf();
     }
 
@@ -155,7 +155,7 @@ public final class SnapshotRecorder {
                 ? true
                 : commit(
                         input,
-                        Optional.of(caller.auditEvent(input)),
+                        Optional.of(caller.auditRecord(input)),
                         () ->
                                 storedRecords(owner.id())
                                         .noneMatch(stored -> stored.isReplacedBy(name, directory)));
@@ -186,7 +186,7 @@ public final class SnapshotRecorder {
         owners.pendingSnapshots()
                 .forEach((pending, vm) -> {
                     var abandoned =
-                            pending.failedWith(
+                            pending.asFailed(
                                     "Node %s, which ran its task, restarted or became unreachable"
                                             .formatted(pending.node()));
                     var outcome =

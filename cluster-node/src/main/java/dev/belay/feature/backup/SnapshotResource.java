@@ -58,10 +58,10 @@ record SnapshotResource(
 
     @Override
     public void register(RouteTable routes) {
-        routes.onWithPathParameter("listBackups", this::list);
+        routes.onWithPathParameter("listBackups", this::listBackups);
         routes.onWithPathParameter("removeBackup", this::remove);
         routes.onWithPathParameter("snapshotVm", this::takeSnapshot);
-        routes.on("listDeletedVms", this::listDeleted);
+        routes.on("listDeletedVms", this::listDeletedVms);
     }
 
     /**
@@ -97,7 +97,7 @@ record SnapshotResource(
         return owners.findByName(vm).orElseThrow();
     }
 
-    private HttpResponse list(String vmName, HttpRequest request) {
+    private HttpResponse listBackups(String vmName, HttpRequest request) {
         var query = QueryParameters.parseAndValidate(request, "vmId", "all");
         // Unusable snapshots are listed only on request, because a script may treat any listed
         // snapshot as ready.
@@ -110,7 +110,7 @@ record SnapshotResource(
                         .toList());
     }
 
-    private HttpResponse listDeleted(HttpRequest request) {
+    private HttpResponse listDeletedVms(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         return api.respondWith(

@@ -39,7 +39,7 @@ public final class DrillFeature {
                         runner.serversInDrill().stream().map(Concern::drillInProgress).toList());
         return new Feature(
                 api -> resources(api, runner),
-                new PeriodicTask("drills", "monitor drills", runner::poll),
+                new PeriodicTask("drills", "monitor drills", runner::updateRunningDrills),
                 new PeriodicTask("monthly-drills", "start a scheduled drill", scheduler::poll));
     }
 

@@ -134,7 +134,7 @@ public record DrillPlanResource(ApiContext api) implements Resource {
                                         .request(
                                                 Singletons.DRILL_PLAN,
                                                 command,
-                                                Optional.of(caller.auditEvent(command))),
+                                                Optional.of(caller.auditRecord(command))),
                                 ReplyAwaiter.asProblemByReason(
                                         Code.CONFLICT,
                                         "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."));

@@ -101,7 +101,7 @@ public final class DrillRunner implements DrillService {
                             .or(() -> refusalReason(server, allowPowerOff));
             return refusal.isPresent()
                     ? Reply.conflict(refusal.get())
-                    : new Reply.Done<>(isolate(server));
+                    : new Reply.Done<>(isolateAndTrack(server));
         });
     }
 
@@ -148,7 +148,7 @@ public final class DrillRunner implements DrillService {
         }
     }
 
-    private Drill isolate(ServerName server) {
+    private Drill isolateAndTrack(ServerName server) {
         var cluster = ClusterObserver.observe(reader);
         var drill =
                 Drill.start(
@@ -162,7 +162,7 @@ public final class DrillRunner implements DrillService {
         return drill;
     }
 
-    void poll() {
+    void updateRunningDrills() {
         lastDrills.replaceAll((server, tracked) -> {
             if (tracked.drill().stage().isOver()) {
                 return tracked;

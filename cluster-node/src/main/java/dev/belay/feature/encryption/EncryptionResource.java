@@ -32,12 +32,12 @@ record EncryptionResource(ApiContext api) implements Resource {
     /**
      * The encryption state as the API shows it.
      *
-     * @param plaintextClosed whether the cluster has decided to reject unencrypted traffic; {@code
+     * @param plaintextPortsClosed whether the cluster has decided to reject unencrypted traffic; {@code
      *     nodes} shows which nodes already do so
      */
     record EncryptionView(
             @WireName("wanted") boolean enabled,
-            @WireName("closed") boolean plaintextClosed,
+            @WireName("closed") boolean plaintextPortsClosed,
             List<NodeEncryptionView> nodes) {}
 
     /**
@@ -50,7 +50,7 @@ record EncryptionResource(ApiContext api) implements Resource {
             boolean reachable,
             Optional<String> key,
             boolean encrypted,
-            @WireName("closed") boolean plaintextClosed) {
+            @WireName("closed") boolean plaintextPortsClosed) {
         static NodeEncryptionView of(NodeInfo node, Optional<NodeKey> publishedKey) {
             return new NodeEncryptionView(
                     node.name(),
@@ -71,7 +71,7 @@ record EncryptionResource(ApiContext api) implements Resource {
 
     private HttpResponse show(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        return api.respondWith(view(api.state(Singletons.ENCRYPTION)));
+        return api.respondWith(toView(api.state(Singletons.ENCRYPTION)));
     }
 
     private HttpResponse enable(HttpRequest request) {
@@ -96,18 +96,18 @@ record EncryptionResource(ApiContext api) implements Resource {
     private HttpResponse rotateKey(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var node = requireNode(name);
-        var unreachable =
+        var unreachableNodes =
                 api.reader().nodes().stream()
                         .filter(member -> !member.reachable())
                         .map(member -> member.name().value())
                         .toList();
-        if (!unreachable.isEmpty()) {
+        if (!unreachableNodes.isEmpty()) {
             throw ProblemException.conflict(
                     "Cannot distribute a new key while nodes are unreachable: %s. Nothing was changed."
-                            .formatted(String.join(", ", unreachable)),
+                            .formatted(String.join(", ", unreachableNodes)),
                     "Try again when all nodes are up, or remove the unreachable nodes first: belay server remove");
         }
-        return submit(request, "rotate key of " + name, new EncryptionInput.RenewKey(node.name()));
+        return submit(request, "rotate key of " + name, new EncryptionInput.RotateKey(node.name()));
     }
 
     private NodeInfo requireNode(String name) {
@@ -147,12 +147,12 @@ record EncryptionResource(ApiContext api) implements Resource {
                                                 Singletons.ENCRYPTION,
                                                 command,
                                                 Optional.of(
-                                                        Caller.of(request).auditEvent(command))),
+                                                        Caller.of(request).auditRecord(command))),
                                 ReplyAwaiter.asConflict("Nothing was changed."));
-        return Responses.json(200, view(state));
+        return Responses.json(200, toView(state));
     }
 
-    private EncryptionView view(EncryptionState state) {
+    private EncryptionView toView(EncryptionState state) {
         return new EncryptionView(
                 state.enabled(),
                 state.mayClosePlaintextPorts(),

@@ -104,21 +104,21 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
     }
 
     DownloadPolicy createPolicy() throws IOException {
-        var addresses = new ArrayList<InetAddress>();
+        var nodeAddresses = new ArrayList<InetAddress>();
         NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
-                .forEach(addresses::add);
+                .forEach(nodeAddresses::add);
         var apiEndpoints = new ArrayList<InetSocketAddress>();
         for (var node : nodes) {
-            addresses.addAll(addressesOf(node.address()));
+            nodeAddresses.addAll(addressesOf(node.address()));
             parseHttpUrl(node.apiUrl())
-                    .ifPresent(api ->
-                            addressesOf(api.getHost())
+                    .ifPresent(apiUrl ->
+                            addressesOf(apiUrl.getHost())
                                     .forEach(address ->
                                             apiEndpoints.add(
-                                                    new InetSocketAddress(address, port(api)))));
+                                                    new InetSocketAddress(address, port(apiUrl)))));
         }
-        return new DownloadPolicy(addresses, apiEndpoints);
+        return new DownloadPolicy(nodeAddresses, apiEndpoints);
     }
 
     private List<InetAddress> addressesOf(String host) {

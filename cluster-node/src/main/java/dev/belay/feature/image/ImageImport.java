@@ -25,8 +25,8 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
     public CompletionStage<Reply<Source<ProgressLine, ?>>> add(
             String name, String file, AuditRecord audit) {
         var versionError = node.reader().errorIfVersionBelow(ImageFeature.MIN_CLUSTER_VERSION);
-        var imageService = node.inspector().map(ServerInspector::images).orElse(null);
-        if (versionError.isPresent() || !(imageService instanceof ImageJobs jobs)) {
+        var imageStore = node.inspector().map(ServerInspector::images).orElse(null);
+        if (versionError.isPresent() || !(imageStore instanceof ImageJobs jobs)) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
                             versionError.orElse(

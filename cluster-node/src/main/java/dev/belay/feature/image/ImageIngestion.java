@@ -41,7 +41,7 @@ record ImageIngestion(
             ImageDownload downloader,
             URI url,
             boolean allowLocalAddresses,
-            AuditRecord auditEvent) {
+            AuditRecord auditRecord) {
         var transfer = requireTransfer();
         var file = transfer.reserveTemporaryFile(name);
         var downloadProgress =
@@ -59,13 +59,13 @@ record ImageIngestion(
                                                         bytesDone, Math.max(0, response.length())));
                             }
                         });
-        return releaseOnTermination(
-                TaskRegistry.chain(downloadProgress, _ -> startImport(name, file, auditEvent)),
+        return cleanUpOnTermination(
+                TaskRegistry.chain(downloadProgress, _ -> startImport(name, file, auditRecord)),
                 file);
     }
 
     /** Verifies and adds a file that is already on this server, and returns a progress stream. */
-    Source<ProgressLine, ?> verifyAndAdd(String name, String path, AuditRecord auditEvent) {
+    Source<ProgressLine, ?> verifyAndAdd(String name, String path, AuditRecord auditRecord) {
         var reservedPath = requireTransfer().reserveTemporaryFile(name);
         var verifyProgress =
                 runStep(
@@ -81,16 +81,16 @@ record ImageIngestion(
                                             Files.size(file),
                                             readProgress ->
                                                     progress.reportBytes(
-                                                            readProgress.done(),
-                                                            readProgress.total()));
+                                                            readProgress.doneBytes(),
+                                                            readProgress.totalBytes()));
                             expectedChecksum.verify(Checksum.of(file, progressListener).sha256());
                         });
-        return releaseOnTermination(
+        return cleanUpOnTermination(
                 TaskRegistry.chain(
                         verifyProgress,
                         _ ->
                                 progressOrThrow(
-                                        HandlerGroup.await(importer.add(name, path, auditEvent)))),
+                                        HandlerGroup.await(importer.add(name, path, auditRecord)))),
                 reservedPath);
     }
 
@@ -123,7 +123,7 @@ record ImageIngestion(
      * and returns a progress stream.
      */
     Source<ProgressLine, ?> receiveAndAdd(
-            String name, HttpRequest request, AuditRecord auditEvent) {
+            String name, HttpRequest request, AuditRecord auditRecord) {
         var transfer = requireTransfer();
         var file = transfer.reserveTemporaryFile(name);
         var entity = request.entity().withoutSizeLimit();
@@ -150,7 +150,7 @@ record ImageIngestion(
                 };
         try {
             HandlerGroup.await(HandlerGroup.runOnPlatformThread("upload " + name, receive));
-            return releaseOnTermination(startImport(name, file, auditEvent), file);
+            return cleanUpOnTermination(startImport(name, file, auditRecord), file);
         } catch (RuntimeException | Error e) {
             HandlerGroup.await(
                     HandlerGroup.runOnPlatformThread(
@@ -159,10 +159,10 @@ record ImageIngestion(
         }
     }
 
-    private Source<ProgressLine, ?> startImport(String name, Path file, AuditRecord auditEvent) {
+    private Source<ProgressLine, ?> startImport(String name, Path file, AuditRecord auditRecord) {
         return progressOrThrow(
                 hideTemporaryPath(
-                        HandlerGroup.await(importer.add(name, file.toString(), auditEvent)), file));
+                        HandlerGroup.await(importer.add(name, file.toString(), auditRecord)), file));
     }
 
     static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {
@@ -171,7 +171,7 @@ record ImageIngestion(
                 ReplyAwaiter.asConflict(" Nothing was changed.", "Fix the problem and try again."));
     }
 
-    private Source<ProgressLine, ?> releaseOnTermination(
+    private Source<ProgressLine, ?> cleanUpOnTermination(
             Source<ProgressLine, ?> progress, Path file) {
         return progress.watchTermination((_, termination) ->
                 termination.whenCompleteAsync(

@@ -45,7 +45,7 @@ import org.apache.pekko.stream.javadsl.Source;
  * Serves {@code /images}, which manages the disk templates and ISOs that are replicated to all
  * servers.
  */
-public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> transfers)
+public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> imageTransfer)
         implements Resource {
     private static final String PATH = "/api/v1/images";
     private static final String LIST_IMAGES_HINT = "List images: belay image list, or GET " + PATH;
@@ -82,7 +82,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         routes.on("listImages", this::list);
         routes.onWithPathParameter("addImage", this::add);
         // Uploads have their own concurrency limit.
-        routes.onUnlimited(HttpApi.UPLOAD_OPERATION_ID, this::upload);
+        routes.onWithoutConcurrencyLimit(HttpApi.UPLOAD_OPERATION_ID, this::upload);
         routes.onWithPathParameter("removeImage", this::remove);
     }
 
@@ -113,13 +113,13 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 image.bytes(),
                 image.checksum(),
                 servers.stream()
-                        .filter(server -> copyProblem(problemsByServer, server, image).isEmpty())
+                        .filter(server -> problemWithCopy(problemsByServer, server, image).isEmpty())
                         .toList(),
                 servers.stream()
-                        .filter(server -> !copyProblem(problemsByServer, server, image).isEmpty())
+                        .filter(server -> !problemWithCopy(problemsByServer, server, image).isEmpty())
                         .map(server ->
                                 new MissingCopy(
-                                        server, copyProblem(problemsByServer, server, image)))
+                                        server, problemWithCopy(problemsByServer, server, image)))
                         .toList(),
                 ImageDependents.of(image, api.reader().vms()).stream().filter(canAccess).toList());
     }
@@ -127,7 +127,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     /**
      * Returns why the server has no complete copy of the image, or an empty string if it has one.
      */
-    private static String copyProblem(
+    private static String problemWithCopy(
             Map<ServerName, Map<String, String>> problemsByServer,
             ServerName server,
             ClusterImage image) {
@@ -155,11 +155,11 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 ProblemException.invalidParameter(
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
-        var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
+        var audit = Caller.of(request).auditRecordForType(ImageInput.AddImage.class);
         requireValidUnusedName(name);
         Source<ProgressLine, ?> progress =
                 expectedChecksum.sha256().isPresent()
-                        ? new ImageIngestion(importer, transfers, expectedChecksum)
+                        ? new ImageIngestion(importer, imageTransfer, expectedChecksum)
                                 .verifyAndAdd(name, file, audit)
                         : ImageIngestion.progressOrThrow(
                                 api.replyAwaiter()
@@ -189,24 +189,24 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 TaskRegistry.materializer(request), ClientTls::systemDefault),
                         InetAddress::getAllByName,
                         api.reader().nodes());
-        var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
+        var audit = Caller.of(request).auditRecordForType(ImageInput.AddImage.class);
         requireValidUnusedName(name);
         return api.tasks()
                 .trackAndRespond(
                         request,
                         "Download image " + name,
                         Optional.empty(),
-                        new ImageIngestion(importer, transfers, expectedChecksum)
+                        new ImageIngestion(importer, imageTransfer, expectedChecksum)
                                 .downloadAndAdd(name, download, url, allowLocalAddress, audit));
     }
 
     private HttpResponse upload(String name, HttpRequest request) {
         var expectedChecksum =
                 ExpectedChecksum.of(QueryParameters.parseAndValidate(request, "sha256"));
-        var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
+        var audit = Caller.of(request).auditRecordForType(ImageInput.AddImage.class);
         requireValidUnusedName(name);
         var progress =
-                new ImageIngestion(importer, transfers, expectedChecksum)
+                new ImageIngestion(importer, imageTransfer, expectedChecksum)
                         .receiveAndAdd(name, request, audit);
         return api.tasks()
                 .trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
@@ -234,7 +234,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         var problemsByServer = queryImageProblems();
         if (problemsByServer.keySet().stream()
                 .anyMatch(server ->
-                        copyProblem(problemsByServer, server, existing.get()).isEmpty())) {
+                        problemWithCopy(problemsByServer, server, existing.get()).isEmpty())) {
             throw ProblemException.conflict(
                     "Image '%s' already exists. Nothing was changed.".formatted(name),
                     "Choose another name, or remove the existing image first: belay image remove "
@@ -273,7 +273,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 .request(
                                         Singletons.IMAGES,
                                         command,
-                                        Optional.of(caller.auditEvent(command))),
+                                        Optional.of(caller.auditRecord(command))),
                         refusal -> toProblem(name, refusal));
         return undoRemovalIfInUse(image, caller);
     }
@@ -299,7 +299,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 .request(
                                         Singletons.IMAGES,
                                         command,
-                                        Optional.of(caller.auditEvent(command))),
+                                        Optional.of(caller.auditRecord(command))),
                         refusal -> toProblem(name, refusal));
         throw inUseError(name, dependentVms);
     }

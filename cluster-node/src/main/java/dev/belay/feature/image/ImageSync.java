@@ -81,8 +81,8 @@ final class ImageSync {
                                         replyTo -> new ServerQueryHandler.OpenImage(image, replyTo))
                                 .toCompletableFuture()
                                 .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-                if (reply instanceof Reply.Done<RemoteStreams>(var stream)) {
-                    receive(image, stream);
+                if (reply instanceof Reply.Done<RemoteStreams>(var streams)) {
+                    receive(image, streams);
                     return;
                 }
             } catch (ExecutionException | TimeoutException e) {
@@ -102,9 +102,9 @@ final class ImageSync {
         }
     }
 
-    private void receive(ClusterImage image, RemoteStreams source) throws IOException {
+    private void receive(ClusterImage image, RemoteStreams streams) throws IOException {
         try (var in =
-                source.readOnlySource()
+                streams.readOnlySource()
                         .runWith(StreamConverters.asInputStream(READ_TIMEOUT), node.system())) {
             store.receive(image, in);
         }

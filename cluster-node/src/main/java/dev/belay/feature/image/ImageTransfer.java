@@ -34,13 +34,13 @@ public final class ImageTransfer {
     private static final long MIN_FREE_BYTES = 1024 * MIB;
 
     private final Path root;
-    private final ToLongFunction<Path> freeSpace;
+    private final ToLongFunction<Path> freeBytesLookup;
     private final Semaphore transferSlots = new Semaphore(4);
     private boolean leftoversDeleted;
 
-    public ImageTransfer(Path root, ToLongFunction<Path> freeSpace) {
+    public ImageTransfer(Path root, ToLongFunction<Path> freeBytesLookup) {
         this.root = root;
-        this.freeSpace = freeSpace;
+        this.freeBytesLookup = freeBytesLookup;
     }
 
     /** Deletes the files that an earlier process left behind. Only the first call has an effect. */
@@ -84,14 +84,14 @@ public final class ImageTransfer {
      * Copies the stream to the file, and verifies its length and checksum.
      *
      * @param length negative if unknown
-     * @param progress receives the number of bytes copied so far
+     * @param onBytesReceived receives the number of bytes copied so far
      */
     void receive(
             InputStream in,
             long length,
             Path file,
             ExpectedChecksum expectedChecksum,
-            LongConsumer progress)
+            LongConsumer onBytesReceived)
             throws IOException {
         deleteLeftovers();
         Files.createDirectories(
@@ -117,7 +117,7 @@ public final class ImageTransfer {
                     out.force(false);
                     requireFreeSpace(0);
                 }
-                progress.accept(received);
+                onBytesReceived.accept(received);
             }
         }
         if (length >= 0 && received != length) {
@@ -128,7 +128,7 @@ public final class ImageTransfer {
     }
 
     private void requireFreeSpace(long bytes) throws IOException {
-        long freeBytes = freeSpace.applyAsLong(root);
+        long freeBytes = freeBytesLookup.applyAsLong(root);
         if (freeBytes - MIN_FREE_BYTES < bytes) {
             throw new IOException(
                     "it needs %d MiB in %s, including a reserve, but only %d MiB are free"

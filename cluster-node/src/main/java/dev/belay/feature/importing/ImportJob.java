@@ -68,14 +68,14 @@ final class ImportJob {
                 progressJob.close();
             }
             if (!pendingPlan.isDone()) {
-                progressJob.reporter().reportWaiting("the source to be read and checked");
+                progressJob.nonThrowingReporter().reportWaiting("the source to be read and checked");
             }
             var plan = pendingPlan.join();
             monitor.checkNotAborted();
             Files.createDirectories(stagingDirectory);
             Files.setPosixFilePermissions(
                     stagingDirectory, PosixFilePermissions.fromString("rwx------"));
-            stagingArea.copyDisks(plan, stagingDirectory, monitor, progressJob.reporter());
+            stagingArea.copyDisks(plan, stagingDirectory, monitor, progressJob.nonThrowingReporter());
             createVms(plan);
         } catch (IOException | RuntimeException e) {
             onFailure(FutureFailures.unwrap(e));
@@ -90,20 +90,20 @@ final class ImportJob {
                         .map(vm -> plan.specWithCopiedDisks(vm, stagingDirectory))
                         .toList();
         requestedVmCount = specs.size();
-        var warnings =
+        var creationWarnings =
                 creator.create(specs.stream().map(ImportedSpecJson::validateAndComplete).toList());
-        var vms = new ArrayList<ImportResource.ImportedVm>();
+        var importedVms = new ArrayList<ImportResource.ImportedVm>();
         for (int i = 0; i < specs.size(); i++) {
             var vm = plan.vms().get(i);
-            vms.add(
+            importedVms.add(
                     new ImportResource.ImportedVm(
                             ImportedSpecJson.of(specs.get(i)),
                             vm.summary(),
-                            Stream.concat(plan.warnings(vm).stream(), warnings.get(i).stream())
+                            Stream.concat(plan.warnings(vm).stream(), creationWarnings.get(i).stream())
                                     .toList()));
         }
         progressJob.send(
-                ProgressLine.succeeded(Map.of("server", stagingArea.server().value(), "vms", vms)));
+                ProgressLine.succeeded(Map.of("server", stagingArea.server().value(), "vms", importedVms)));
     }
 
     private void onFailure(Throwable failure) {

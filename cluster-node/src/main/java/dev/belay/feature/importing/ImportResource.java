@@ -44,7 +44,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     private static final int MIN_CLUSTER_VERSION = 3;
 
     /** Limits concurrent reads, so that blocked threads cannot pile up if a network share hangs. */
-    private static final Semaphore READER_PERMITS = new Semaphore(8);
+    private static final Semaphore SOURCE_READ_PERMITS = new Semaphore(8);
 
     /**
      * How long a request waits for the source to be read. This must be shorter than the HTTP
@@ -119,11 +119,11 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                 .ifPresent(reason -> {
                     throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
                 });
-        var blockingErrors = plan.blockingErrors();
-        if (!blockingErrors.isEmpty()) {
+        var fatalErrors = plan.fatalErrors();
+        if (!fatalErrors.isEmpty()) {
             throw invalidSource(
-                    blockingErrors.stream().map(Throwable::getMessage).collect(joining(" ")),
-                    blockingErrors.getFirst().remedy());
+                    fatalErrors.stream().map(Throwable::getMessage).collect(joining(" ")),
+                    fatalErrors.getFirst().remedy());
         }
         if (plan.vms().stream().anyMatch(vm -> vm.sourceDisks().isEmpty())) {
             throw invalidSource(
@@ -168,15 +168,15 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     }
 
     private static HttpResponse preview(ImportPlan plan) {
-        var blockingErrors =
-                plan.blockingErrors().stream()
+        var fatalErrors =
+                plan.fatalErrors().stream()
                         .map(error -> error.getMessage() + " " + error.remedy())
                         .toList();
         var vms = new ArrayList<ImportedVm>();
         for (var vm : plan.vms()) {
             var warnings = new ArrayList<>(plan.warnings(vm));
             if (vms.isEmpty()) {
-                warnings.addAll(blockingErrors);
+                warnings.addAll(fatalErrors);
             }
             vms.add(new ImportedVm(ImportedSpecJson.of(plan.preview(vm)), vm.summary(), warnings));
         }
@@ -186,7 +186,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     /** Reads the source on a dedicated thread, because its storage may hang. */
     private static CompletableFuture<ImportPlan> readPlanAsync(
             ImportStagingArea stagingArea, ImportRequest importRequest) {
-        if (!READER_PERMITS.tryAcquire()) {
+        if (!SOURCE_READ_PERMITS.tryAcquire()) {
             throw conflict(
                     "This server is still reading other sources.",
                     "Check that their storage is responding, and try again.");
@@ -214,7 +214,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                     } catch (RuntimeException e) {
                         plan.completeExceptionally(e);
                     } finally {
-                        READER_PERMITS.release();
+                        SOURCE_READ_PERMITS.release();
                     }
                 });
         return plan;

@@ -45,7 +45,7 @@ final class ImportedSpecJson {
         var nics = json.putArray("nics");
         for (var nic : spec.nics()) {
             var fields = nics.addObject().put("bridge", nic.bridge());
-            nic.vlan().ifPresent(id -> fields.put("vlan", id));
+            nic.vlan().ifPresent(vlan -> fields.put("vlan", vlan));
             fields.put("mac", nic.mac()).put("model", enumLabel(nic.model()));
         }
         return json;

@@ -120,7 +120,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     @Override
     public void register(RouteTable routes) {
         routes.on("inviteServer", this::createJoinToken);
-        routes.onWithPathParameter("removeServer", this::remove);
+        routes.onWithPathParameter("removeServer", this::removeNode);
     }
 
     private HttpResponse createJoinToken(HttpRequest request) {
@@ -129,7 +129,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         submit(
                 Optional.of(Caller.of(request)),
                 "create join token",
-                new MembershipInput.Invite(Secrets.hashToHex(token)),
+                new MembershipInput.CreateJoinToken(Secrets.hashToHex(token)),
                 "Retrying is safe: an unused token expires within an hour");
         return Responses.json(
                 201,
@@ -151,7 +151,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                 .orElse("");
     }
 
-    private HttpResponse remove(String name, HttpRequest request) {
+    private HttpResponse removeNode(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var node = parseName(name);
         var memberList =
@@ -177,12 +177,12 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     /** Handles a join request, which arrives through the {@link JoinPort}. */
     HttpResponse join(HttpRequest request) {
-        var command =
+        var joinRequest =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "token, name, address, witness, insteadOf, key and keyAddress",
                         MembershipResource::parseJoinRequest);
-        return addNode(command.command(), command.keyRegistration());
+        return addNode(joinRequest.command(), joinRequest.keyRegistration());
     }
 
     /**
@@ -315,7 +315,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                                 Singletons.MEMBERS,
                                                 command,
                                                 caller.map(
-                                                        requester -> requester.auditEvent(command)))
+                                                        requester -> requester.auditRecord(command)))
                                 : CompletableFuture.completedFuture(
                                         new Reply.Refused<>(
                                                 Reason.UNSUPPORTED,

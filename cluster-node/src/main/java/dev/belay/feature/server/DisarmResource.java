@@ -86,7 +86,7 @@ record DisarmResource(ApiContext api) implements Resource {
                         .await(
                                 new ReplyAwaiter.RequestInfo(
                                         operation, "/api/v1/disarm", retryAdvice, true),
-                                api.entities().request(command, caller.auditEvent(command)),
+                                api.entities().request(command, caller.auditRecord(command)),
                                 DisarmResource::toProblem);
         return Responses.json(200, DisarmView.of(state));
     }

@@ -88,7 +88,7 @@ public record NodeView(
                                         ? Optional.of(registered.server())
                                         : Optional.empty());
         var liveState = node.server().flatMap(ServerState::asLive);
-        var qemu = liveState.flatMap(Live::qemu);
+        var qemuInfo = liveState.flatMap(Live::qemu);
         var components = liveState.map(Live::components).orElse(List.of());
         return new NodeView(
                 node.name(),
@@ -102,11 +102,11 @@ public record NodeView(
                 server.map(Server::memoryMiB),
                 liveState.map(Live::reservedMiB),
                 liveState.map(Live::freeMiB),
-                qemu.map(QemuInfo::version),
-                qemu.map(QemuInfo::machine),
-                qemu.map(QemuInfo::accelerator),
-                qemu.map(QemuInfo::cpu),
-                qemu.map(info -> info.lockstepProblem().isEmpty()),
+                qemuInfo.map(QemuInfo::version),
+                qemuInfo.map(QemuInfo::machine),
+                qemuInfo.map(QemuInfo::accelerator),
+                qemuInfo.map(QemuInfo::cpu),
+                qemuInfo.map(info -> info.lockstepProblem().isEmpty()),
                 node.vms(),
                 secondaries,
                 maintenance,
@@ -117,7 +117,7 @@ public record NodeView(
                                 .map(warning -> " " + warning)
                                 .orElse("")
                         + describeFenceAgentError(node)
-                        + maintenance.map(view -> " " + view.describe(node.name())).orElse(""),
+                        + maintenance.map(maintenanceView -> " " + maintenanceView.describe(node.name())).orElse(""),
                 node.clockAhead().map(offset -> Math.round(offset.toMillis() / 1000.0)),
                 unhealthyComponents(components)
                         .map(Component::health)
@@ -125,7 +125,7 @@ public record NodeView(
                 components,
                 node.allowsAnonymousAccess(),
                 node.cutOffFrom(),
-                !quorum.canLose(node.name()));
+                !quorum.canAffordToLose(node.name()));
     }
 
     private static String describeLostConnections(NodeInfo node) {

@@ -112,7 +112,7 @@ record RebalanceResource(ApiContext api) implements Resource {
         var request = new VmInput.Migrate(target);
         if (api.replyAwaiter()
                         .awaitWithTimeout(
-                                api.entities().request(name, request, caller.auditEvent(request)))
+                                api.entities().request(name, request, caller.auditRecord(request)))
                 instanceof Reply.Refused<VmState>(_, var reason)) {
             throw abortError(name, reason);
         }

@@ -28,13 +28,13 @@ public final class ServerFeature {
     /**
      * Returns the feature's HTTP resources.
      *
-     * @param readmission allows a node that lost its copy of the cluster log to start with an empty
+     * @param readmitVoter allows a node that lost its copy of the cluster log to start with an empty
      *     log
      */
     public static List<Resource> resources(
-            ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission) {
+            ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter) {
         return List.of(
-                new ServerResource(api, readmission),
+                new ServerResource(api, readmitVoter),
                 new DisarmResource(api),
                 new RebalanceResource(api),
                 new BridgeResource(api));

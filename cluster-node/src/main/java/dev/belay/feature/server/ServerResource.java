@@ -45,7 +45,7 @@ record ServerResource(
         routes.onWithPathParameter("maintainServer", this::beginMaintenance);
         routes.onWithPathParameter("activateServer", this::endMaintenance);
         // Requests may be piling up because they wait for this confirmation.
-        routes.onUnlimited("confirmServerOff", this::confirmPoweredOff);
+        routes.onWithoutConcurrencyLimit("confirmServerOff", this::confirmPoweredOff);
         routes.onWithPathParameter("readmitServer", this::readmit);
     }
 
@@ -125,7 +125,7 @@ record ServerResource(
         return awaitAndRespond(
                 server,
                 WireNames.of(request.getClass()),
-                api.entities().request(server.name(), request, caller.auditEvent(request)),
+                api.entities().request(server.name(), request, caller.auditRecord(request)),
                 retryAdvice);
     }
 

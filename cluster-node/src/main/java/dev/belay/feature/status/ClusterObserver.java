@@ -86,7 +86,7 @@ public final class ClusterObserver {
     }
 
     private static ObservedNode observeNode(
-            NodeInfo node, Optional<DisarmPeriod> disarmPeriod, DrillPlan drills) {
+            NodeInfo node, Optional<DisarmPeriod> disarmPeriod, DrillPlan drillPlan) {
         return new ObservedNode(
                 node.name(),
                 node.role().equals("server"),
@@ -97,8 +97,8 @@ public final class ClusterObserver {
                 node.clockAhead(),
                 node.allowsAnonymousAccess().orElse(false),
                 node.fenceAgentError(),
-                drills.schedule()
-                        .flatMap(_ -> drills.lastDrillOf(node.name()))
+                drillPlan.schedule()
+                        .flatMap(_ -> drillPlan.lastDrillOf(node.name()))
                         .filter(DrillPlan.LastDrill::needsAttention));
     }
 }

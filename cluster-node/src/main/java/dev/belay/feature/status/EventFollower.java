@@ -49,18 +49,18 @@ final class EventFollower {
      * SSE support cannot send the comment lines that serve as heartbeats.
      */
     static Source<ByteString, NotUsed> source(
-            JournalFeed feed, long from, Predicate<Entry> filter, Duration heartbeatInterval) {
-        return Source.lazySource(() -> follow(feed, from, filter))
+            JournalFeed feed, long offset, Predicate<Entry> filter, Duration heartbeatInterval) {
+        return Source.lazySource(() -> follow(feed, offset, filter))
                 .mapMaterializedValue(_ -> NotUsed.getInstance())
                 .keepAlive(heartbeatInterval, () -> HEARTBEAT);
     }
 
     private static Source<ByteString, NotUsed> follow(
-            JournalFeed feed, long from, Predicate<Entry> filter) {
+            JournalFeed feed, long offset, Predicate<Entry> filter) {
         var follower = new EventFollower(feed);
         var unsubscribe =
                 feed.addAppendListener(() -> follower.currentAppendSignal.get().complete(true));
-        return Source.unfoldAsync(from, follower::nextBatch)
+        return Source.unfoldAsync(offset, follower::nextBatch)
                 .mapConcat(entries -> entries)
                 .filter(filter::test)
                 .map(entry -> toServerSentEvent(entry))
@@ -71,15 +71,15 @@ final class EventFollower {
     }
 
     /**
-     * Reads a batch at offset {@code from}, and returns it with the next offset. If there are no
+     * Reads a batch at offset {@code offset}, and returns it with the next offset. If there are no
      * entries, this method waits and then returns an empty batch. It does not retry, because on an
      * idle stream the retries would build an ever-growing chain of futures.
      */
-    private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long from) {
+    private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long offset) {
         // Install the signal before reading, so that an append after the read is not missed.
         var appendSignal = new CompletableFuture<Boolean>();
         currentAppendSignal.set(appendSignal);
-        return feed.read(from, BATCH_SIZE)
+        return feed.read(offset, BATCH_SIZE)
                 .thenCompose(entries ->
                         entries.isEmpty()
                                 ? appendSignal
@@ -92,10 +92,10 @@ final class EventFollower {
                 .handle((entries, failure) -> {
                     if (failure != null) {
                         // End the stream. The client reconnects with its last event ID.
-                        LOG.warn("cluster log read failed at offset {}", from, failure);
+                        LOG.warn("cluster log read failed at offset {}", offset, failure);
                         return Optional.empty();
                     }
-                    var nextOffset = entries.isEmpty() ? from : entries.getLast().offset() + 1;
+                    var nextOffset = entries.isEmpty() ? offset : entries.getLast().offset() + 1;
                     return Optional.of(Pair.create(nextOffset, entries));
                 });
     }

@@ -26,8 +26,8 @@ record HealthResource(ApiContext api) implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.onImmediate("live", this::checkLiveness);
-        routes.onImmediate("ready", this::checkReadiness);
+        routes.onNonBlocking("live", this::checkLiveness);
+        routes.onNonBlocking("ready", this::checkReadiness);
     }
 
     private HttpResponse checkLiveness(HttpRequest request) {

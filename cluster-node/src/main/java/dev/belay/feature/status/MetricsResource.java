@@ -63,15 +63,15 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     /**
      * The sources of this node's own measurements.
      *
-     * @param lockstep covers the VMs whose primary is on this server
+     * @param lockstepStatistics covers the VMs whose primary is on this server
      * @param leaseRenewals empty on a witness
-     * @param load the latest resource usage of each VM; the empty key stands for the server itself
+     * @param latestLoad the latest resource usage of each VM; the empty key stands for the server itself
      */
     public record LocalMetrics(
-            Supplier<List<LockstepStatistics>> lockstep,
+            Supplier<List<LockstepStatistics>> lockstepStatistics,
             Supplier<Optional<DurationHistogram.Snapshot>> leaseRenewals,
             Supplier<DurationHistogram.Snapshot> journalAppends,
-            Supplier<Map<Optional<VmName>, LoadSample>> load) {}
+            Supplier<Map<Optional<VmName>, LoadSample>> latestLoad) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -84,7 +84,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
         var metrics =
                 new ArrayList<>(
                         lockstepMetrics(
-                                localMetrics.lockstep().get().stream()
+                                localMetrics.lockstepStatistics().get().stream()
                                         .filter(stats -> caller.canAccess(stats.vm()))
                                         .toList()));
         metrics.add(componentHealthGauge());
@@ -145,8 +145,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                 0)));
     }
 
-    private static double toSeconds(Duration time) {
-        return time.toNanos() / 1e9;
+    private static double toSeconds(Duration duration) {
+        return duration.toNanos() / 1e9;
     }
 
     private static GaugeDataPointSnapshot dataPoint(double value, String... labels) {
@@ -172,7 +172,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     }
 
     private List<MetricSnapshot> loadMetrics(Caller caller) {
-        var latestSamples = localMetrics.load().get();
+        var latestSamples = localMetrics.latestLoad().get();
         var vmSamples =
                 latestSamples.entrySet().stream()
                         .flatMap(item ->

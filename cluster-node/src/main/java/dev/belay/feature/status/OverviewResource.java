@@ -39,7 +39,7 @@ final class OverviewResource implements Resource {
      * In a cluster with more servers than this, the overview omits the forecasts, because computing
      * them would take too long.
      */
-    private static final int MAX_FORECAST_SERVERS = 8;
+    private static final int MAX_SERVERS_FOR_FORECASTS = 8;
 
     private final ClusterReader reader;
 
@@ -101,18 +101,18 @@ final class OverviewResource implements Resource {
         return respond(cluster, HealthSummary.of(cluster));
     }
 
-    private HttpResponse showForecast(String name, HttpRequest request) {
+    private HttpResponse showForecast(String nodeName, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var cluster = ClusterObserver.observe(reader);
         var node =
                 cluster.nodes().stream()
-                        .filter(candidate -> candidate.name().value().equals(name))
+                        .filter(candidate -> candidate.name().value().equals(nodeName))
                         .findFirst()
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.SERVER_NOT_FOUND,
                                         "There is no server or witness named '%s' in the cluster."
-                                                .formatted(FieldReader.toDisplayText(name)),
+                                                .formatted(FieldReader.toDisplayText(nodeName)),
                                         "List nodes: belay server list, or GET /api/v1/servers."));
         return respond(
                 cluster, forecastLossOf(node, cluster).restrictedTo(Caller.of(request)::canAccess));
@@ -147,7 +147,7 @@ final class OverviewResource implements Resource {
     private List<NodeSummary> nodeSummaries(ObservedCluster cluster, Predicate<VmName> canAccess) {
         boolean includeForecasts =
                 cluster.nodes().stream().filter(ObservedNode::isServer).count()
-                        <= MAX_FORECAST_SERVERS;
+                        <= MAX_SERVERS_FOR_FORECASTS;
         return reader.nodes().stream()
                 .sorted(Comparator.comparing(node -> node.name().value()))
                 .map(node ->

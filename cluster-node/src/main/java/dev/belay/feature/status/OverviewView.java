@@ -38,7 +38,7 @@ public record OverviewView(
      * A node in the overview.
      *
      * @param api the base URL of the node's API and web console
-     * @param vms the number of VMs that run on the node
+     * @param vmCount the number of VMs that run on the node
      * @param failureForecast summarizes what would happen if the node failed; empty for a witness
      *     or an unreachable node. Large clusters omit all forecasts, so clients must request each
      *     separately.
@@ -50,7 +50,7 @@ public record OverviewView(
             String api,
             Optional<Integer> memoryMiB,
             Optional<Integer> freeMiB,
-            int vms,
+            @WireName("vms") int vmCount,
             @WireName("ifItDies") Optional<String> failureForecast) {}
 
     /**
@@ -58,7 +58,7 @@ public record OverviewView(
      *
      * @param primary the server on which the VM runs or is permitted to run
      * @param secondary the server that holds a standby copy of the VM or its disks
-     * @param percent the progress of the sync to the secondary; empty if no sync is running
+     * @param syncPercent the progress of the sync to the secondary; empty if no sync is running
      */
     public record VmSummary(
             VmName name,
@@ -67,7 +67,7 @@ public record OverviewView(
             Optional<ServerName> primary,
             Optional<ServerName> secondary,
             boolean lockstep,
-            Optional<Integer> percent,
+            @WireName("percent") Optional<Integer> syncPercent,
             List<String> tags) {
         static VmSummary of(Present state, VmCondition condition) {
             var spec = state.spec();

@@ -18,7 +18,7 @@ record TaskResource(ApiContext api) implements Resource {
     public void register(RouteTable routes) {
         routes.on("listTasks", this::list);
         // An operator must be able to cancel tasks on an overloaded node.
-        routes.onUnlimited("cancelTask", this::cancel);
+        routes.onWithoutConcurrencyLimit("cancelTask", this::cancel);
     }
 
     private HttpResponse list(HttpRequest request) {

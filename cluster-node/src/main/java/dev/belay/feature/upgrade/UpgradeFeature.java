@@ -24,10 +24,10 @@ public final class UpgradeFeature {
     /**
      * Creates the feature.
      *
-     * @param recordMinVersion writes a cluster version to the data directory; from then on, only
+     * @param minVersionRecorder writes a cluster version to the data directory; from then on, only
      *     builds that support this version may use the directory
      */
-    public static Feature of(NodeContext node, IntConsumer recordMinVersion) {
+    public static Feature of(NodeContext node, IntConsumer minVersionRecorder) {
         var upgrader =
                 new VersionUpgrader(
                         node.versions(),
@@ -35,7 +35,7 @@ public final class UpgradeFeature {
                         node.settings().duration("cluster.version-after"),
                         () -> !node.model().vms().isEmpty(),
                         node.settings().livenessPorts().node(),
-                        recordMinVersion);
+                        minVersionRecorder);
         var tasks = new ArrayList<PeriodicTask>();
         tasks.add(new PeriodicTask("versions", "check node versions", upgrader::poll));
         var qemuBuilds = node.inspector().map(ServerInspector::qemuBuilds).orElse(QemuBuilds.NONE);

@@ -36,7 +36,7 @@ final class VersionUpgrader implements UpgradeService {
     private final Duration upgradeDelay;
     private final BooleanSupplier hasVms;
     private final int livenessPort;
-    private final IntConsumer recordMinVersion;
+    private final IntConsumer minVersionRecorder;
 
     private volatile VersionUpgradeTimer timer = VersionUpgradeTimer.NOT_STARTED;
     private int recordedVersion = ClusterVersion.FIRST; // Accessed only by the polling thread.
@@ -47,7 +47,7 @@ final class VersionUpgrader implements UpgradeService {
      * @param upgradeDelay how long all nodes must be up and support the next version before the
      *     automatic upgrade
      * @param livenessPort the port on which the other nodes receive the {@link VersionAnnouncement}
-     * @param recordMinVersion writes a cluster version to this node's data directory; from then on,
+     * @param minVersionRecorder writes a cluster version to this node's data directory; from then on,
      *     only builds that support this version may use the directory
      */
     VersionUpgrader(
@@ -56,20 +56,20 @@ final class VersionUpgrader implements UpgradeService {
             Duration upgradeDelay,
             BooleanSupplier hasVms,
             int livenessPort,
-            IntConsumer recordMinVersion) {
+            IntConsumer minVersionRecorder) {
         this.nodeVersions = nodeVersions;
 
         this.journal = journal;
         this.upgradeDelay = upgradeDelay;
         this.hasVms = hasVms;
         this.livenessPort = livenessPort;
-        this.recordMinVersion = recordMinVersion;
+        this.minVersionRecorder = minVersionRecorder;
     }
 
     void poll() {
         int version = journal.clusterVersion();
         if (version != recordedVersion) {
-            recordMinVersion.accept(version);
+            minVersionRecorder.accept(version);
             LOG.info("cluster version is {}", version);
             recordedVersion = version;
         }
@@ -101,10 +101,10 @@ final class VersionUpgrader implements UpgradeService {
                             "remember-version", () -> recordOnAllNodes(targetVersion)));
             // Commit each intermediate version, because the cluster log accepts only increments of
             // one.
-            for (int next = Math.min(targetVersion, journal.clusterVersion() + 1);
-                    next <= targetVersion;
-                    next++) {
-                HandlerGroup.await(journal.upgradeVersion(next));
+            for (int nextVersion = Math.min(targetVersion, journal.clusterVersion() + 1);
+                    nextVersion <= targetVersion;
+                    nextVersion++) {
+                HandlerGroup.await(journal.upgradeVersion(nextVersion));
             }
             return new Reply.Done<>(upgradeStatus());
         } catch (RuntimeException e) {
@@ -114,7 +114,7 @@ final class VersionUpgrader implements UpgradeService {
     }
 
     private void recordOnAllNodes(int version) {
-        recordMinVersion.accept(version);
+        minVersionRecorder.accept(version);
         var unconfirmedNodes =
                 VersionAnnouncement.announce(nodeVersions.nodeDirectory(), livenessPort, version);
         if (!unconfirmedNodes.isEmpty()) {

@@ -32,13 +32,13 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
      * Takes or renews a pin. This method does nothing if the cluster version is too old to support
      * pins.
      */
-    public void pin(String id, String directory) {
-        sendIfSupported(new BackupLocks.LockBackup(id, directory, false));
+    public void pin(String pinId, String directory) {
+        sendIfSupported(new BackupLocks.LockBackup(pinId, directory, false));
     }
 
-    public void unpin(String id) {
+    public void unpin(String pinId) {
         try {
-            sendIfSupported(new BackupLocks.UnlockBackup(id));
+            sendIfSupported(new BackupLocks.UnlockBackup(pinId));
         } catch (ProblemException _) {
             // The failure is harmless, because a leftover pin expires.
         }
@@ -72,10 +72,10 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
     }
 
     private <T> T withPinned(String directory, Supplier<T> storeVms) {
-        var id = UUID.randomUUID().toString();
+        var pinId = UUID.randomUUID().toString();
         boolean isOutcomeUnknown = false;
         try {
-            pin(id, directory);
+            pin(pinId, directory);
             return storeVms.get();
         } catch (RuntimeException | Error e) {
             isOutcomeUnknown = VmCreationHandler.isOutcomeUnknown(e);
@@ -84,7 +84,7 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
             // Keep the pin if the outcome is unknown, because the VM may still be stored and need
             // the backup. The pin expires later.
             if (!isOutcomeUnknown) {
-                unpin(id);
+                unpin(pinId);
             }
         }
     }
@@ -95,32 +95,32 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
      */
     public Source<ProgressLine, ?> pinWhileStreaming(
             String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
-        var id = UUID.randomUUID().toString();
+        var pinId = UUID.randomUUID().toString();
         try {
-            pin(id, directory);
+            pin(pinId, directory);
             return startOperation
                     .get()
-                    .watchTermination((_, termination) -> renewUntil(id, directory, termination));
+                    .watchTermination((_, termination) -> renewUntil(pinId, directory, termination));
         } catch (RuntimeException e) {
-            unpin(id);
+            unpin(pinId);
             throw e;
         }
     }
 
     private CompletionStage<?> renewUntil(
-            String id, String directory, CompletionStage<?> termination) {
+            String pinId, String directory, CompletionStage<?> termination) {
         var renewal =
                 new PeriodicTask(
                         "backup-pin",
                         "renew the pin of " + directory,
                         BackupLocks.RENEWAL_INTERVAL,
                         () -> BackupLocks.RENEWAL_INTERVAL,
-                        () -> pin(id, directory));
+                        () -> pin(pinId, directory));
         renewal.start();
         return termination.whenCompleteAsync(
                 (_, _) -> {
                     renewal.close();
-                    unpin(id);
+                    unpin(pinId);
                 },
                 Thread::startVirtualThread);
     }

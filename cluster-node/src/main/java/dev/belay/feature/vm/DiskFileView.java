@@ -117,7 +117,7 @@ public record DiskFileView(
         var history = present.vm().diskHistory();
         return file.firstEpoch()
                 .map(history::ownsDisksOfEpoch)
-                .orElse(!file.movedAside() && history.hasRun());
+                .orElse(!file.movedAside() && history.hasVmRun());
     }
 
     /**
@@ -126,7 +126,7 @@ public record DiskFileView(
      * missing by then, the old disk is still needed (safety.md 29).
      */
     private static boolean isFallback(Vm vm, DiskFile file) {
-        return !vm.diskHistory().hasRun()
+        return !vm.diskHistory().hasVmRun()
                 && !BackupSources.candidateDirectories(vm.spec()).isEmpty()
                 && vm.diskHistory().orphanedDisks().stream()
                         .anyMatch(orphans -> !orphans.detached() && containsFile(orphans, file));

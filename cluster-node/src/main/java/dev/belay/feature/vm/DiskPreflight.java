@@ -40,9 +40,9 @@ record DiskPreflight(VmCreationHandler creationHandler) {
         var requiredServers =
                 creationHandler.reader().vms().stream()
                         .map(VmState.Present::vm)
-                        .filter(candidate -> candidate.spec().name().equals(vm))
-                        .flatMap(candidate -> candidate.upToDateServers().stream())
-                        .filter(creationHandler.queries().servers().reachableServers()::contains)
+                        .filter(existingVm -> existingVm.spec().name().equals(vm))
+                        .flatMap(existingVm -> existingVm.upToDateServers().stream())
+                        .filter(creationHandler.queries().serverQueries().reachableServers()::contains)
                         .toList();
         var statuses = creationHandler.queries().storageStatus(vm);
         for (var server : requiredServers) {

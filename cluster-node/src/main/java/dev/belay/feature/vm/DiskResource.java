@@ -76,17 +76,17 @@ public record DiskResource(ApiContext api) implements Resource {
                         .filter(candidate -> candidate.path().equals(path))
                         .findFirst()
                         .orElseThrow(() -> diskNotFound(server, path));
-        return remove(new ServerName(server), file);
+        return removeFile(new ServerName(server), file);
     }
 
-    private HttpResponse remove(ServerName server, DiskFile file) {
+    private HttpResponse removeFile(ServerName server, DiskFile file) {
         var state = awaitCurrentVmState(startLookup(file.vm()));
         var view = toView(server, file, state);
         if (!view.removable()) {
             throw removalRefusedError(view.explanation());
         }
-        var error = new VmQueries(api).removeDiskFile(server, file);
-        error.ifPresent(reason -> {
+        var refusal = new VmQueries(api).removeDiskFile(server, file);
+        refusal.ifPresent(reason -> {
             throw removalRefusedError(reason);
         });
         return Responses.json(200, view);
@@ -110,7 +110,7 @@ public record DiskResource(ApiContext api) implements Resource {
     private static boolean inheritsFile(DiskHistory history, DiskFile file) {
         return history.inheritance()
                 .filter(inheritance -> inheritance.vm().equals(file.vm()))
-                .filter(inheritance -> file.firstEpoch().filter(inheritance::includes).isPresent())
+                .filter(inheritance -> file.firstEpoch().filter(inheritance::includesEpoch).isPresent())
                 .isPresent();
     }
 

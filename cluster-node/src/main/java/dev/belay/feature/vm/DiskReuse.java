@@ -60,10 +60,10 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
      * Makes the deleted VM's name the default cloud-init instance ID, so that cloud-init does not
      * treat the guest as a new machine.
      */
-    SpecBody.Specs withCloudInitIdentity(SpecBody.Specs specs) {
+    SpecBody.Specs withCloudInitIdentity(SpecBody.Specs body) {
         return sourceVm.map(sourceName ->
                         new SpecBody.Specs(
-                                specs.specs().stream()
+                                body.specs().stream()
                                         .map(spec ->
                                                 spec.withCloudInit(
                                                         spec.cloudInit()
@@ -72,8 +72,8 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                                                                                 .withDefaultInstanceId(
                                                                                         sourceName))))
                                         .toList(),
-                                specs.isBatch()))
-                .orElse(specs);
+                                body.isBatch()))
+                .orElse(body);
     }
 
     VmInput.Request toCreateRequest(VmSpec spec, boolean start, VmInput.AvailableDisks available) {

@@ -64,7 +64,7 @@ final class DroppedImageCheck {
      *
      * @param vm the VM under whose name the files are stored
      */
-    static void refuseShrinking(
+    static void rejectShrinking(
             VmSpec desiredSpec,
             VmName vm,
             List<OrphanedDisks> existingDisks,
@@ -75,12 +75,12 @@ final class DroppedImageCheck {
                         .filter(newDisk ->
                                 !diskSet.upToDateServers().isEmpty()
                                         && dropsImage(oldDisk, newDisk))
-                        .forEach(newDisk -> refuseShrinking(newDisk, vm, diskSet, files));
+                        .forEach(newDisk -> requireAtLeastActualSize(newDisk, vm, diskSet, files));
             }
         }
     }
 
-    private static void refuseShrinking(
+    private static void requireAtLeastActualSize(
             DiskSpec newDisk,
             VmName vm,
             OrphanedDisks diskSet,

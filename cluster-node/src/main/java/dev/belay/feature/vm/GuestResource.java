@@ -31,7 +31,7 @@ import org.apache.pekko.util.ByteString;
  */
 record GuestResource(ApiContext api) implements Resource {
     /** The WebSocket subprotocol for a raw byte stream. Some browser-based viewers request it. */
-    private static final String SUBPROTOCOL = "binary";
+    private static final String BINARY_SUBPROTOCOL = "binary";
 
     @Override
     public void register(RouteTable routes) {
@@ -87,10 +87,10 @@ record GuestResource(ApiContext api) implements Resource {
         var flow = Flow.fromSinkAndSourceCoupled(input, output);
         boolean isSubprotocolRequested = false;
         for (var protocol : upgrade.getRequestedProtocols()) {
-            isSubprotocolRequested |= protocol.equals(SUBPROTOCOL);
+            isSubprotocolRequested |= protocol.equals(BINARY_SUBPROTOCOL);
         }
         return isSubprotocolRequested
-                ? upgrade.handleMessagesWith(flow, SUBPROTOCOL)
+                ? upgrade.handleMessagesWith(flow, BINARY_SUBPROTOCOL)
                 : upgrade.handleMessagesWith(flow);
     }
 

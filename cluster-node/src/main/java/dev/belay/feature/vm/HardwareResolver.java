@@ -105,10 +105,10 @@ record HardwareResolver(ClusterReader reader) {
      * support these settings. Without that support, the specification cannot even be sent to a
      * server for validation.
      */
-    void requireSupported(VmSpec spec) {
+    void requireSupportedByCluster(VmSpec spec) {
         if (spec.slots().isEmpty()
                 && spec.bootOrder().isEmpty()
-                && spec.hardware().flags().isEmpty()) {
+                && spec.hardware().cpuFlagsOrEmpty().isEmpty()) {
             return;
         }
         reader.errorIfVersionBelow(SLOTS_MIN_CLUSTER_VERSION)

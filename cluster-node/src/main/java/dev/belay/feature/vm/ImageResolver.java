@@ -67,7 +67,7 @@ record ImageResolver(Images images) {
         if (name.isEmpty()) {
             return disk;
         }
-        var reference = findReference(name.get(), field + ".image", currentFiles, errors);
+        var reference = resolveReference(name.get(), field + ".image", currentFiles, errors);
         if (!disk.kind().isCreatedByBelay() && ClusterImage.isReference(reference)) {
             errors.add(
                     new FieldError(
@@ -90,7 +90,7 @@ record ImageResolver(Images images) {
         if (name.isEmpty()) {
             return drive;
         }
-        var reference = findReference(name.get(), field + ".image", currentFiles, errors);
+        var reference = resolveReference(name.get(), field + ".image", currentFiles, errors);
         if (reference.endsWith(".qcow2")) {
             errors.add(
                     new FieldError(
@@ -105,7 +105,7 @@ record ImageResolver(Images images) {
      * Returns the image's reference, preferring an image that the VM already uses. For an unknown
      * image, records an error and returns the name unchanged.
      */
-    private String findReference(
+    private String resolveReference(
             String name, String field, List<String> currentFiles, List<FieldError> errors) {
         return Stream.concat(
                         currentFiles.stream()

@@ -44,11 +44,11 @@ final class ReplacedDisks {
     }
 
     /** Throws unless at least one reachable server has up-to-date files for all of the disks. */
-    static void requireFiles(
-            VmName vm, OrphanedDisks disks, Map<ServerName, List<DiskFile>> files) {
+    static void requireCompleteCopy(
+            VmName vm, OrphanedDisks disks, Map<ServerName, List<DiskFile>> filesByServer) {
         for (var server : disks.upToDateServers()) {
             long foundCount =
-                    files.getOrDefault(server, List.of()).stream()
+                    filesByServer.getOrDefault(server, List.of()).stream()
                             .filter(file ->
                                     file.vm().equals(vm) && DiskFileView.containsFile(disks, file))
                             .map(DiskFile::disk)

@@ -47,15 +47,15 @@ final class SpecBody {
                                 RequestBody.decodeText(body, EXPECTED_CONTENT),
                                 RequestBody.syntaxOf(body.getContentType()))
                         .toList();
-        var resolved = new ArrayList<VmSpec>();
+        var resolvedSpecs = new ArrayList<VmSpec>();
         for (int i = 0; i < parsed.specs().size(); i++) {
             var spec = parsed.specs().get(i);
-            resolved.add(
+            resolvedSpecs.add(
                     SpecFields.fieldNames().stream().allMatch(jsonSpecs.get(i)::has)
                             ? hardwareResolver.forCopy(spec)
                             : spec);
         }
-        return new Specs(resolved, parsed.isBatch());
+        return new Specs(resolvedSpecs, parsed.isBatch());
     }
 
     /** Returns whether any specification in the body sets the field. */

@@ -25,7 +25,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 /**
  * A partial update of a VM's specification. Omitted fields keep their values.
  *
- * @param diskSizes the new sizes in MiB, by disk name
+ * @param diskSizesMiB the new sizes in MiB, by disk name
  * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
  *     missing
  * @param metadataUpdate applies the new description, tags, start order ("after") and anti-affinity
@@ -35,7 +35,7 @@ record SpecPatch(
         Optional<Integer> cpus,
         Optional<Integer> memoryMiB,
         Optional<Integer> priority,
-        Map<String, Integer> diskSizes,
+        Map<String, Integer> diskSizesMiB,
         Optional<Boolean> secureBoot2023,
         List<String> bootOrder,
         UnaryOperator<VmSpec> metadataUpdate) {
@@ -78,7 +78,7 @@ record SpecPatch(
     private static UnaryOperator<VmSpec> readMetadataUpdate(FieldReader fields) {
         var description = VmMetadataReader.readDescription(fields);
         var tags = VmMetadataReader.readTags(fields);
-        var startAfter = VmMetadataReader.readStartAfter(fields);
+        var startAfter = VmMetadataReader.readStartDependencies(fields);
         var antiAffinityGroup = VmMetadataReader.readAntiAffinityGroup(fields);
         return spec -> {
             var placement = spec.placement();
@@ -111,7 +111,7 @@ record SpecPatch(
     }
 
     VmSpec applyTo(VmSpec spec) {
-        for (var diskName : diskSizes.keySet()) {
+        for (var diskName : diskSizesMiB.keySet()) {
             requireResizable(spec, diskName);
         }
         if (secureBoot2023.orElse(false) && spec.firmware() != Firmware.UEFI_SECURE) {
@@ -167,8 +167,8 @@ record SpecPatch(
     }
 
     private DiskSpec withNewSize(DiskSpec disk) {
-        return diskSizes.containsKey(disk.name())
-                ? disk.withSizeMiB(diskSizes.get(disk.name()))
+        return diskSizesMiB.containsKey(disk.name())
+                ? disk.withSizeMiB(diskSizesMiB.get(disk.name()))
                 : disk;
     }
 }

@@ -108,18 +108,18 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         var current = state.spec();
         var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!newSpec.startAfter().equals(current.startAfter())) {
-            creationHandler.refuseCircularStartOrder(newSpec, List.of());
+            creationHandler.rejectCircularStartOrder(newSpec, List.of());
         }
         var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, newSpec, current));
         var validated = validateIfNeeded(state.vm(), newSpec);
-        requireIsos(state, validated.spec());
+        requireNewIsosOnCurrentServer(state, validated.spec());
         if (ReplicaIds.current(state).isPresent()
                 && DiskGrowth.isGrowth(current, validated.spec())) {
             new DiskPreflight(creationHandler)
                     .checkResize(state.vm(), withoutUnneededImages(state.vm(), validated.spec()));
         }
         warnings.addAll(validated.warnings());
-        var finalSpec =
+        var specWithWarnings =
                 ReplacedDisks.withReusedNameWarnings(
                         state.vm(),
                         new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
@@ -128,18 +128,18 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                         .sender()
                         .send(
                                 current.name(),
-                                new VmInput.ChangeSpec(finalSpec.spec(), Optional.of(current)));
+                                new VmInput.ChangeSpec(specWithWarnings.spec(), Optional.of(current)));
         return Responses.json(
                 202,
                 VmView.of(current.name(), newState, creationHandler.reader().view())
-                        .withWarnings(finalSpec.warnings()));
+                        .withWarnings(specWithWarnings.warnings()));
     }
 
     /**
      * Checks that the server running the VM has each new ISO, because ISOs are inserted
      * immediately.
      */
-    private void requireIsos(Present state, VmSpec spec) {
+    private void requireNewIsosOnCurrentServer(Present state, VmSpec spec) {
         var newIsos =
                 spec.cdroms().stream()
                         .filter(drive -> !state.spec().cdroms().contains(drive))
@@ -147,14 +147,14 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                         .toList();
         var server = ReplicaIds.current(state).map(ReplicaId::server);
         if (!newIsos.isEmpty() && server.isPresent()) {
-            refuseMissingIsos(
+            rejectMissingIsos(
                     server.get(),
                     newIsos,
                     creationHandler.queries().checkEligibility(spec).get(server.get()));
         }
     }
 
-    private static void refuseMissingIsos(
+    private static void rejectMissingIsos(
             ServerName server, List<String> isos, @Nullable EligibilityReport report) {
         var isoProblems =
                 report == null
@@ -199,11 +199,11 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                                         .withShutdown(current.shutdown()));
         if (hasSameRequirements) {
             return new VmCreationHandler.ValidatedSpec(
-                    newSpec, creationHandler.unknownStartAfterWarnings(newSpec, List.of()));
+                    newSpec, creationHandler.unknownDependencyWarnings(newSpec, List.of()));
         }
         var validated =
                 creationHandler.validate(newSpec, withoutUnneededImages(vm, newSpec), List.of());
-        creationHandler.refuseShrinkingDisks(validated.spec());
+        creationHandler.rejectShrinkingDisks(validated.spec());
         return validated;
     }
 

@@ -288,7 +288,7 @@ record VmCreationHandler(
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         requireNoConflicts(spec, batch);
-        new HardwareResolver(reader).requireSupported(spec);
+        new HardwareResolver(reader).requireSupportedByCluster(spec);
         var reports = queries.checkEligibility(specForServers);
         placementValidator.requireEligibleServer(spec, reports);
         return new ValidatedSpec(
@@ -298,7 +298,7 @@ record VmCreationHandler(
     void requireNoConflicts(VmSpec spec, List<VmSpec> batch) {
         placementValidator.rejectUnknownServers(spec);
         requireSupportedLevel(spec);
-        refuseCircularStartOrder(spec, batch);
+        rejectCircularStartOrder(spec, batch);
         var errors =
                 ResourceConflicts.validate(
                         spec,
@@ -312,7 +312,7 @@ record VmCreationHandler(
         }
     }
 
-    void refuseCircularStartOrder(VmSpec spec, List<VmSpec> batch) {
+    void rejectCircularStartOrder(VmSpec spec, List<VmSpec> batch) {
         var otherSpecs = Stream.concat(reader.vms().stream().map(vm -> vm.spec()), batch.stream());
         StartOrder.findCycle(spec, otherSpecs)
                 .ifPresent(cycle -> {
@@ -331,7 +331,7 @@ record VmCreationHandler(
      * Warns if the start order refers to unknown VMs. An unknown name is probably a typo. It is not
      * an error, because that VM may be created later.
      */
-    List<String> unknownStartAfterWarnings(VmSpec spec, List<VmSpec> batch) {
+    List<String> unknownDependencyWarnings(VmSpec spec, List<VmSpec> batch) {
         return spec.startAfter().stream()
                 .filter(caller::canAccess)
                 .filter(name ->
@@ -351,7 +351,7 @@ record VmCreationHandler(
                         CloudInitSection.warnings(spec),
                         new HardwareResolver(reader)
                                 .commonCpuFlags(spec).missingMitigationsWarning().stream().toList(),
-                        unknownStartAfterWarnings(spec, batch),
+                        unknownDependencyWarnings(spec, batch),
                         PlacementValidator.warnings(spec, reports))
                 .flatMap(List::stream)
                 .toList();
@@ -412,7 +412,7 @@ record VmCreationHandler(
         var state = fetchConfirmedState(sourceVm);
         var files = HandlerGroup.await(pendingFiles);
         var availableDisks = DiskReuse.findAvailable(sourceVm, state, files);
-        DroppedImageCheck.refuseShrinking(
+        DroppedImageCheck.rejectShrinking(
                 spec, sourceVm, diskReuse.select(availableDisks.orphanedDisks()), files);
         return diskReuse.toCreateRequest(spec, start, availableDisks);
     }
@@ -421,12 +421,12 @@ record VmCreationHandler(
      * Fails if the new specification would shrink a disk. This can happen if the specification
      * drops the image from which a disk was created, and gives a size instead.
      */
-    void refuseShrinkingDisks(VmSpec desired) {
+    void rejectShrinkingDisks(VmSpec desired) {
         var existing = lookUp(desired.name());
         var existingDisks =
                 existing.map(vm -> DroppedImageCheck.reusableDisks(vm.vm())).orElse(List.of());
         if (DroppedImageCheck.dropsAnyImage(desired, existingDisks)) {
-            DroppedImageCheck.refuseShrinking(
+            DroppedImageCheck.rejectShrinking(
                     desired, desired.name(), existingDisks, queries.diskFiles());
         }
     }

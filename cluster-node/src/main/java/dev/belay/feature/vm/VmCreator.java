@@ -51,7 +51,7 @@ public final class VmCreator {
      * Returns the disks left by deleted VMs with this name, newest first. Disks whose files have
      * been removed are omitted.
      */
-    public VmInput.AvailableDisks orphanedDisks(VmName vm) {
+    public VmInput.AvailableDisks availableOrphanedDisks(VmName vm) {
         var diskFilesFuture = HandlerGroup.supplyAsync(creationHandler.queries()::diskFiles);
         var state = creationHandler.fetchConfirmedState(vm);
         if (state instanceof VmState.Present existing) {

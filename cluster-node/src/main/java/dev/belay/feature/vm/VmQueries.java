@@ -38,7 +38,7 @@ import java.util.concurrent.CompletionStage;
  * Queries the servers for VM information that is not part of the replicated cluster state. Every
  * query has a timeout. All methods block, except for {@link #openGuestStreams}.
  */
-public record VmQueries(ClusterReader reader, ServerQueries servers) {
+public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     /** The first cluster version in which servers support clock lag queries and guest streams. */
     private static final int GUEST_ACCESS_MIN_CLUSTER_VERSION = 2;
 
@@ -66,10 +66,10 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     /** Returns each reachable server's report on whether it can run the specified VM. */
     Map<ServerName, EligibilityReport> checkEligibility(VmSpec spec) {
-        var reachableServers = servers.reachableServers();
+        var reachableServers = serverQueries.reachableServers();
         var replies =
                 HandlerGroup.await(
-                        servers.<EligibilityReport>askEach(
+                        serverQueries.<EligibilityReport>askEach(
                                 reachableServers,
                                 replyTo -> new ServerQueryHandler.CheckEligibility(spec, replyTo),
                                 ServerQueries.DEFAULT_TIMEOUT));
@@ -82,7 +82,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     /** Returns the files of mirrored disks on each server that responds. */
     Map<ServerName, List<DiskFile>> diskFiles() {
-        var replies = HandlerGroup.await(servers.askAll(ServerQueryHandler.ListDisks::new));
+        var replies = HandlerGroup.await(serverQueries.askAll(ServerQueryHandler.ListDisks::new));
         return replies.entrySet().stream()
                 .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().files()));
     }
@@ -90,7 +90,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** Removes a disk file. Returns the server's reason for refusing, or empty on success. */
     Optional<String> removeDiskFile(ServerName server, DiskFile file) {
         return HandlerGroup.await(
-                        servers.<ServerQueryHandler.RemovalResult>ask(
+                        serverQueries.<ServerQueryHandler.RemovalResult>ask(
                                 server,
                                 replyTo -> new ServerQueryHandler.RemoveDisk(file, replyTo),
                                 REMOVE_TIMEOUT))
@@ -132,7 +132,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 state instanceof VmState.Lockstep lockstep
                         ? List.of(lockstep.primary().server())
                         : List.of();
-        var replies = HandlerGroup.await(servers.askEach(primary, query, STATISTICS_TIMEOUT));
+        var replies = HandlerGroup.await(serverQueries.askEach(primary, query, STATISTICS_TIMEOUT));
         return replies.values().stream().findFirst();
     }
 
@@ -140,7 +140,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     ProgressEstimates progressEstimates(Collection<Present> vms) {
         var replies =
                 HandlerGroup.await(
-                        servers.askEach(
+                        serverQueries.askEach(
                                 serversStartingOrSyncing(vms),
                                 ServerQueryHandler.GetProgressEstimates::new,
                                 STATISTICS_TIMEOUT));
@@ -156,7 +156,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         }
         var replies =
                 HandlerGroup.await(
-                        servers.askEach(
+                        serverQueries.askEach(
                                 serversStartingOrSyncing(vms),
                                 ServerQueryHandler.ListTransfers::new,
                                 STATISTICS_TIMEOUT));
@@ -179,8 +179,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     Optional<ConsoleSelection.Console> newestConsoleLog(Present state) {
         var replies =
                 HandlerGroup.await(
-                        servers.<ServerQueryHandler.ConsoleRead>askEach(
-                                servers.reachableServers(),
+                        serverQueries.<ServerQueryHandler.ConsoleRead>askEach(
+                                serverQueries.reachableServers(),
                                 replyTo ->
                                         new ServerQueryHandler.ReadConsole(state.name(), replyTo),
                                 CONSOLE_TIMEOUT));
@@ -213,7 +213,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         return refusal.isPresent() || replicaId.isEmpty()
                 ? CompletableFuture.completedFuture(
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))
-                : servers.openStream(
+                : serverQueries.openStream(
                         replicaId.get().server(),
                         replyTo ->
                                 new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
@@ -224,6 +224,6 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> storageStatus(VmName vm) {
         return HandlerGroup.await(
-                servers.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
+                serverQueries.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
     }
 }

@@ -164,9 +164,9 @@ public final class VmResource {
 
     private HttpResponse show(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        var vm = lookUpExisting(parseName(name));
-        var vmView = detailedView(vm.state(), vm.isUpToDate());
-        return Responses.json(200, vmView, Responses.freshnessHeader(vm.isUpToDate()));
+        var lookup = lookUpExisting(parseName(name));
+        var vmView = detailedView(lookup.state(), lookup.isUpToDate());
+        return Responses.json(200, vmView, Responses.freshnessHeader(lookup.isUpToDate()));
     }
 
     /**
@@ -195,11 +195,11 @@ public final class VmResource {
 
     private HttpResponse listFailovers(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        var vm = lookUpExisting(parseName(name));
+        var lookup = lookUpExisting(parseName(name));
         return Responses.json(
                 200,
-                FailoverView.listFor(vm.state().vm()),
-                Responses.freshnessHeader(vm.isUpToDate()));
+                FailoverView.listFor(lookup.state().vm()),
+                Responses.freshnessHeader(lookup.isUpToDate()));
     }
 
     /**
@@ -212,8 +212,8 @@ public final class VmResource {
                         QueryParameters.parseAndValidate(request, "lines")
                                 .number("lines", 1, MAX_CONSOLE_LINES)
                                 .orElse(DEFAULT_CONSOLE_LINES);
-        var vm = lookUpExisting(parseName(name));
-        var newestLog = queries.newestConsoleLog(vm.state());
+        var lookup = lookUpExisting(parseName(name));
+        var newestLog = queries.newestConsoleLog(lookup.state());
         return newestLog
                 .map(console ->
                         Responses.text(
@@ -224,8 +224,8 @@ public final class VmResource {
 
     private HttpResponse replaceSpecOfVmNamedInBody(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        var command = VmChangeHandler.parseRequest(request);
-        return updateSpec(command.spec().name(), command::applyTo);
+        var change = VmChangeHandler.parseRequest(request);
+        return updateSpec(change.spec().name(), change::applyTo);
     }
 
     private HttpResponse replaceSpec(String name, HttpRequest request) {
@@ -253,7 +253,7 @@ public final class VmResource {
         return updateSpec(parseName(name), new CdromChange(driveName, Optional.empty())::applyTo);
     }
 
-    private HttpResponse updateSpec(VmName vm, UnaryOperator<VmSpec> command) {
+    private HttpResponse updateSpec(VmName vm, UnaryOperator<VmSpec> change) {
         caller.requireAccess(vm);
         var lookup = lookUpExisting(vm);
         if (!lookup.isUpToDate()) {
@@ -262,7 +262,7 @@ public final class VmResource {
         var currentSpec = lookup.state().vm().spec();
         var desiredSpec =
                 ImageResolver.of(reader)
-                        .resolve(command.apply(currentSpec), Optional.of(currentSpec));
+                        .resolve(change.apply(currentSpec), Optional.of(currentSpec));
         caller.requirePermitted(
                 desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
         return changeHandler.apply(lookup.state(), desiredSpec);
@@ -273,7 +273,7 @@ public final class VmResource {
                 QueryParameters.parseAndValidate(request, "bootFrom")
                         .text("bootFrom")
                         .map(QueryParameters::toDisplayText);
-        refuseIfDiskIsInUse(parseName(name));
+        rejectIfDiskIsInUse(parseName(name));
         return submitAndRespond(
                 name,
                 driveName.isPresent()
@@ -285,7 +285,7 @@ public final class VmResource {
      * Rejects a start while another VM uses one of the disks. If two starts race past this check,
      * the lock on the disk file stops the second (safety.md 21).
      */
-    private void refuseIfDiskIsInUse(VmName name) {
+    private void rejectIfDiskIsInUse(VmName name) {
         reader.vms().stream()
                 .filter(VmState.Stopped.class::isInstance)
                 .map(Present::vm)
@@ -414,7 +414,7 @@ public final class VmResource {
                                 || request instanceof VmInput.Switchover));
         return replyAwaiter.await(
                 requestInfo,
-                entities.request(vm, request, caller.auditEvent(request)),
+                entities.request(vm, request, caller.auditRecord(request)),
                 () -> entities.lookUp(vm).thenApply(lookup -> stateIfApplied(request, lookup)),
                 refusal -> toProblem(vm, refusal));
     }
@@ -450,10 +450,10 @@ public final class VmResource {
         return isApplied ? Optional.of(lookup.state()) : Optional.empty();
     }
 
-    private static boolean isOnOrMigratingTo(Present vm, ServerName to) {
-        return vm.vm()
+    private static boolean isOnOrMigratingTo(Present state, ServerName to) {
+        return state.vm()
                 .migrationTarget()
-                .or(() -> ReplicaIds.current(vm).map(ReplicaId::server))
+                .or(() -> ReplicaIds.current(state).map(ReplicaId::server))
                 .filter(to::equals)
                 .isPresent();
     }

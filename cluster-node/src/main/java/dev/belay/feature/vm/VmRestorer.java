@@ -71,7 +71,7 @@ public final class VmRestorer {
         // Check first that all nodes support the specification, because the preflight check sends
         // it to other nodes.
         creationHandler.requireNoConflicts(spec, List.of());
-        new HardwareResolver(creationHandler.reader()).requireSupported(spec);
+        new HardwareResolver(creationHandler.reader()).requireSupportedByCluster(spec);
         var preflight =
                 HandlerGroup.supplyAsync(() -> {
                     new DiskPreflight(creationHandler).checkRevert(state, spec, restoredBytes);
@@ -92,7 +92,7 @@ public final class VmRestorer {
         requireSameDisksIfAdopted(currentSpec, spec);
         new DiskPreflight(creationHandler).requireNoDiskJob(currentSpec.name());
         var files = creationHandler.queries().diskFiles();
-        ReplacedDisks.requireFiles(currentSpec.name(), disks, files);
+        ReplacedDisks.requireCompleteCopy(currentSpec.name(), disks, files);
         var state =
                 creationHandler
                         .sender()

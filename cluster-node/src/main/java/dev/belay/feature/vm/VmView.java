@@ -117,8 +117,8 @@ public record VmView(
     static VmView of(
             Present state,
             ClusterView cluster,
-            Optional<LockstepStatistics> lockstep,
-            Optional<Boolean> current) {
+            Optional<LockstepStatistics> lockstepStatistics,
+            Optional<Boolean> isUpToDate) {
         var vm = state.vm();
         var spec = vm.spec();
         return new VmView(
@@ -133,11 +133,11 @@ public record VmView(
                 DiskJobConflicts.describeBlockingJobs(state, cluster).map(TransferProgress::queued),
                 Optional.ofNullable(cluster.estimates().queuePositions().get(spec.name()))
                         .filter(_ -> state instanceof Starting),
-                lockstep,
+                lockstepStatistics,
                 vm.epoch().value(),
                 VmExplanation.of(state, cluster),
                 vm.problem().map(Vm.Problem::description),
-                current,
+                isUpToDate,
                 spec.firstAddress(),
                 vm.failoverCount(),
                 vm.consecutiveFailures(),

@@ -65,11 +65,11 @@ final class DiskCopier {
     private void verifyChecksums(List<FileChecksum> checksums) throws IOException {
         long bytesToVerify =
                 checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
-        var verified = new AtomicLong();
+        var verifiedCounter = new AtomicLong();
         for (var checksum : checksums) {
             checksum.verify(blockLength -> {
                 monitor.checkNotAborted();
-                long bytesVerified = verified.addAndGet(blockLength);
+                long bytesVerified = verifiedCounter.addAndGet(blockLength);
                 if (copyFinished) {
                     progressStream.reportBytes(MAX_PERCENT, bytesVerified, bytesToVerify);
                 }
@@ -92,7 +92,7 @@ final class DiskCopier {
                                     ImageChainCopier.prepare(
                                             settings, chain, monitor, disk.validator()::warn);
                             copiers.put(targetFile(disk), copier);
-                            yield copier.neededBytes();
+                            yield copier.estimatedRawBytes();
                         }
                         case DiskSource.Packed packed -> 2 * packed.storedBytes();
                         case DiskSource.XvaChunks _, DiskSource.Blank _ -> 0L;
@@ -119,7 +119,7 @@ final class DiskCopier {
         for (var disk : disks) {
             var copier = copiers.get(targetFile(disk));
             if (copier != null) {
-                copier.writeTo(targetFile(disk), beginStep(copier.neededBytes()));
+                copier.writeTo(targetFile(disk), beginStep(copier.estimatedRawBytes()));
             } else if (disk.source() instanceof DiskSource.Packed packed) {
                 unpackAndCopy(disk, packed);
             }
@@ -152,12 +152,12 @@ final class DiskCopier {
             var byteProgress =
                     new ByteProgress(bytesBefore + (long) (fraction * stepBytes), totalBytes);
             progressStream.reportBytes(
-                    Math.min(MAX_PERCENT, byteProgress.percent()), byteProgress.done(), totalBytes);
+                    Math.min(MAX_PERCENT, byteProgress.percent()), byteProgress.doneBytes(), totalBytes);
         };
     }
 
     private void unpackAndCopy(ImportPlan.Disk disk, DiskSource.Packed packed) throws IOException {
-        var firstPart = packed.chunks().getFirst();
+        var firstChunk = packed.chunks().getFirst();
         var unpackedFile = directory.resolve("unpacked");
         var progress = beginStep(packed.storedBytes());
         long packedLength = packed.length();
@@ -181,14 +181,14 @@ final class DiskCopier {
             out.setLength(offset);
         } catch (EOFException | ZipException e) {
             throw new ImportException(
-                    "%s is truncated or damaged: %s.".formatted(firstPart.name(), e.getMessage()),
+                    "%s is truncated or damaged: %s.".formatted(firstChunk.name(), e.getMessage()),
                     "Export or copy it again.");
         }
         var chain =
                 ImageChain.of(
                         settings,
                         new FileSlice(
-                                firstPart.name(),
+                                firstChunk.name(),
                                 unpackedFile,
                                 0,
                                 Files.size(unpackedFile),
@@ -198,7 +198,7 @@ final class DiskCopier {
                         Optional.empty());
         disk.validator().checkContent(disk.foreignDisk(), chain);
         var copier = ImageChainCopier.prepare(settings, chain, monitor, disk.validator()::warn);
-        monitor.abortUnlessSpaceFor(copier.neededBytes());
+        monitor.abortUnlessSpaceFor(copier.estimatedRawBytes());
         monitor.checkNotAborted();
         copier.writeTo(targetFile(disk), beginStep(packed.storedBytes()));
         Files.delete(unpackedFile);

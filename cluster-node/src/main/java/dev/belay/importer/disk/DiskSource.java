@@ -146,11 +146,11 @@ sealed interface DiskSource {
             return new Packed(chunks, file.gzip(), format);
         }
         var image = openImage(settings, chunks.getFirst(), format, export.directory());
-        int parentCount = image.chain().layers().size() - 1;
-        if (parentCount < file.minParentCount()) {
+        int backingFileCount = image.chain().layers().size() - 1;
+        if (backingFileCount < file.minBackingFileCount()) {
             validator.warn(
                     "The description gives disk %s %d backing files, but its own files name only %d. Unless they were merged, data is missing: record each with qemu-img rebase -u, and import again."
-                            .formatted(disk.id(), file.minParentCount(), parentCount));
+                            .formatted(disk.id(), file.minBackingFileCount(), backingFileCount));
         }
         return image;
     }
@@ -163,7 +163,7 @@ sealed interface DiskSource {
                 reference.substring(
                         Math.max(reference.lastIndexOf(':'), reference.lastIndexOf('/')) + 1);
         for (var candidate : List.of(name, name + ".raw", name + ".qcow2")) {
-            var match = export.find(candidate);
+            var match = export.findFile(candidate);
             if (match.isPresent()) {
                 var format = ImageChain.formatFromExtension(candidate).or(() -> Optional.of("raw"));
                 return openImage(settings, match.get(), format, export.directory());

@@ -18,7 +18,7 @@ import java.util.function.DoubleConsumer;
 final class EsxiDeltaReader {
     private static final long SECTOR_BYTES = 512;
     private static final int GRAINS_PER_TABLE = 4096;
-    private static final int COWD_MAGIC = 0x44574f43;
+    private static final int VMFS_SPARSE_MAGIC = 0x44574f43;
     private static final long SE_SPARSE_MAGIC = 0xcafebabeL;
     private static final long MAX_SECTORS = 1L << 38;
 
@@ -53,7 +53,7 @@ final class EsxiDeltaReader {
                         : readField(header, 24);
         tablesStart = isSeSparse ? sectorsToBytes(readField(header, 144)) : 0;
         grainsStart = isSeSparse ? sectorsToBytes(readField(header, 192)) : 0;
-        if ((!isSeSparse && header.getInt(0) != COWD_MAGIC)
+        if ((!isSeSparse && header.getInt(0) != VMFS_SPARSE_MAGIC)
                 || declaredGrainBytes == 0
                 || declaredGrainBytes > RawDiskWriter.CHUNK_BYTES) {
             throw damagedFileError("its header is invalid");
@@ -67,16 +67,16 @@ final class EsxiDeltaReader {
 
     /** Passes each changed range of the disk to the sink. */
     void copyChanges(VhdxReader.Sink sink, DoubleConsumer progress) throws IOException {
-        var grainDirectory = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
+        var directoryBatch = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
         var table = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
         var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
         for (long batchStart = 0; batchStart < tableCount; batchStart += GRAINS_PER_TABLE) {
             int batchSize = (int) Math.min(GRAINS_PER_TABLE, tableCount - batchStart);
             read(
                     directoryStart + batchStart * entryBytes,
-                    grainDirectory.clear().limit(batchSize * entryBytes));
+                    directoryBatch.clear().limit(batchSize * entryBytes));
             for (int i = 0; i < batchSize; i++) {
-                long fileOffset = tableFileOffset(readField(grainDirectory, i * entryBytes));
+                long fileOffset = tableFileOffset(readField(directoryBatch, i * entryBytes));
                 if (fileOffset != IN_PARENT) {
                     copyGrains(
                             read(fileOffset, table.clear()),

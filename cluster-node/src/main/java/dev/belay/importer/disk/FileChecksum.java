@@ -12,7 +12,7 @@ import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 
 /** A file and its expected checksum from an OVF manifest. */
-record FileChecksum(FileSlice file, ExpectedDigest expected) {
+record FileChecksum(FileSlice file, ExpectedChecksum expected) {
     private static final Pattern MANIFEST_LINE =
             Pattern.compile(
                     "(?i)SHA(?:2?-)?(1|256|512) ?\\((.{1,1024})\\) ?= ?(\\p{XDigit}{40,128})");
@@ -22,17 +22,17 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
      *
      * @param shaVariant 1, 256 or 512
      */
-    record ExpectedDigest(String shaVariant, String hex) {}
+    record ExpectedChecksum(String shaVariant, String hex) {}
 
     /** Returns the checksums by file name. */
-    static Map<String, ExpectedDigest> parseManifest(String manifest) {
-        var digests = new HashMap<String, ExpectedDigest>();
+    static Map<String, ExpectedChecksum> parseManifest(String manifest) {
+        var checksums = new HashMap<String, ExpectedChecksum>();
         for (var line : manifest.replace("\ufeff", "").lines().map(String::strip).toList()) {
             var matcher = MANIFEST_LINE.matcher(line);
             if (matcher.matches()) {
-                digests.put(
+                checksums.put(
                         matcher.group(2),
-                        new ExpectedDigest(
+                        new ExpectedChecksum(
                                 matcher.group(1), matcher.group(3).toLowerCase(Locale.ROOT)));
             } else if (!line.isEmpty()) {
                 throw new ImportException(
@@ -41,7 +41,7 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
                         "Export the VM again. To import it unchecked, remove the manifest.");
             }
         }
-        return digests;
+        return checksums;
     }
 
     /** Verifies the file, reporting the length of each block to {@code progress}. */

@@ -131,17 +131,17 @@ record ImageChain(List<Layer> layers) {
             var info = queryImageInfo(settings, file, layerFormat);
             long size = info.path("virtual-size").asLong();
             throwIfDefective(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(size)));
-            var details = info.at("/format-specific/data");
+            var formatDetails = info.at("/format-specific/data");
             if (!expectedContentId.isMissingNode()
-                    && !expectedContentId.equals(details.path("cid"))) {
+                    && !expectedContentId.equals(formatDetails.path("cid"))) {
                 throw wrongParentError(file, layers.getLast().file());
             }
-            expectedContentId = details.path("parent-cid");
+            expectedContentId = formatDetails.path("parent-cid");
             var parentName =
                     descriptor
                             .flatMap(VmdkDescriptor::parentPath)
                             .orElse(info.path("backing-filename").asText());
-            boolean isDelta = !parentName.isEmpty() && isEsxiDelta(details);
+            boolean isDelta = !parentName.isEmpty() && isEsxiDelta(formatDetails);
             layers.add(
                     new Layer(
                             file,
@@ -181,8 +181,8 @@ record ImageChain(List<Layer> layers) {
         }
     }
 
-    private static boolean isEsxiDelta(JsonNode details) {
-        var types = details.path("extents").findValuesAsText("format");
+    private static boolean isEsxiDelta(JsonNode formatDetails) {
+        var types = formatDetails.path("extents").findValuesAsText("format");
         return !types.isEmpty() && Set.of("VMFSSPARSE", "SESPARSE").containsAll(types);
     }
 
@@ -231,12 +231,12 @@ record ImageChain(List<Layer> layers) {
         }
         // The directories in Hyper-V's paths may be out of date, so only the file name is used.
         for (var parentPath : parentPaths) {
-            var reference = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
+            var fileName = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
             var match =
                     directory.isPresent()
                             ? directory
                                     .get()
-                                    .find(reference, VmExport.parentDirectory(child.path()))
+                                    .find(fileName, VmExport.parentDirectory(child.path()))
                             : Optional.<Path>empty();
             if (match.isPresent()) {
                 return FileSlice.of(match.get());

@@ -41,7 +41,7 @@ final class ImageChainCopier {
     /**
      * Creates a copier and measures the data to copy. A truncated base layer is rejected, because
      * QEMU would silently read the missing data as zeros. A shortfall within {@link
-     * BlockMap#truncationTolerance} causes only a warning.
+     * BlockMap#truncationToleranceBytes} causes only a warning.
      */
     static ImageChainCopier prepare(
             QemuSettings settings,
@@ -68,7 +68,7 @@ final class ImageChainCopier {
         var layer = baseLayers.get(range.depth());
         var extent = layer.extentAt(range.start());
         long missingBytes = range.fileEnd() - extent.offset() - extent.length();
-        if (missingBytes > BlockMap.truncationTolerance(layer.format())) {
+        if (missingBytes > BlockMap.truncationToleranceBytes(layer.format())) {
             throw ImageChain.truncatedError(extent);
         }
         if (missingBytes > 0) {
@@ -79,7 +79,7 @@ final class ImageChainCopier {
     }
 
     /** Returns an estimate of the space that the raw disk takes. */
-    long neededBytes() {
+    long estimatedRawBytes() {
         // Cap the estimate at the size of the files, because QEMU reports even the unallocated
         // blocks of a VHDX as data.
         return compressedBytes
@@ -107,13 +107,13 @@ final class ImageChainCopier {
     }
 
     void writeTo(Path target, DoubleConsumer progress) throws IOException {
-        double totalWorkBytes = (double) Math.max(1, neededBytes());
-        long baseBytes = neededBytes() - totalBytes(deltas);
+        double totalWorkBytes = (double) Math.max(1, estimatedRawBytes());
+        long baseBytes = estimatedRawBytes() - totalBytes(deltas);
         Files.createFile(target);
         var command =
                 QemuImgCommand.convert(settings)
                         .withLowPriority()
-                        .withoutSmallHoles(neededBytes(), baseLayers.getFirst().size(), target.toFile().getUsableSpace() - ImportMonitor.RESERVED_BYTES)
+                        .withoutSmallHoles(estimatedRawBytes(), baseLayers.getFirst().size(), target.toFile().getUsableSpace() - ImportMonitor.RESERVED_BYTES)
                         .withDirectWrites(DiskFiles.supportsDirectIo(target))
                         .withArgs("-O", "raw", qemuFilename(), target.toString());
         requireSuccess(
@@ -125,32 +125,32 @@ final class ImageChainCopier {
         for (var delta : deltas.reversed()) {
             try (var writer = new RawDiskWriter(target, monitor)) {
                 writer.setLength(delta.size());
-                for (var offsetAndSlice : delta.extents().entrySet()) {
+                for (var offsetAndExtent : delta.extents().entrySet()) {
                     long bytesBefore = bytesDone;
-                    var slice = offsetAndSlice.getValue();
+                    var extent = offsetAndExtent.getValue();
                     applyDelta(
-                            slice,
+                            extent,
                             delta.format(),
                             (offset, data, length) ->
-                                    writer.write(offsetAndSlice.getKey() + offset, data, length),
+                                    writer.write(offsetAndExtent.getKey() + offset, data, length),
                             fraction ->
                                     progress.accept(
-                                            (bytesBefore + fraction * slice.length())
+                                            (bytesBefore + fraction * extent.length())
                                                     / totalWorkBytes));
-                    bytesDone += slice.length();
+                    bytesDone += extent.length();
                 }
             }
         }
     }
 
     private static void applyDelta(
-            FileSlice slice, String format, VhdxReader.Sink sink, DoubleConsumer progress)
+            FileSlice extent, String format, VhdxReader.Sink sink, DoubleConsumer progress)
             throws IOException {
-        try (var channel = FileChannel.open(slice.path())) {
+        try (var channel = FileChannel.open(extent.path())) {
             if (format.equals("vhdx")) {
-                new VhdxReader(channel, slice.name()).copyChanges(sink, progress);
+                new VhdxReader(channel, extent.name()).copyChanges(sink, progress);
             } else {
-                new EsxiDeltaReader(channel, slice.name()).copyChanges(sink, progress);
+                new EsxiDeltaReader(channel, extent.name()).copyChanges(sink, progress);
             }
         }
     }

@@ -167,14 +167,14 @@ public final class ImportPlan {
     }
 
     /** Returns the errors that would make the import fail. A preview shows them as warnings. */
-    public List<ImportException> blockingErrors() {
-        var blockingErrors = new ArrayList<ImportException>();
+    public List<ImportException> fatalErrors() {
+        var errors = new ArrayList<ImportException>();
         for (var disk : disks) {
             if (disk.source() instanceof DiskSource.Missing(var error)) {
-                blockingErrors.add(error);
+                errors.add(error);
             }
         }
-        return blockingErrors;
+        return errors;
     }
 
     /**

@@ -45,7 +45,7 @@ public final class ImportStagingArea {
     private final QemuSettings settings;
     private final BulkQueue bulkQueue;
     private final Path root;
-    private final ToLongFunction<Path> freeSpace;
+    private final ToLongFunction<Path> freeBytesLookup;
     private final Set<Path> reservedDirectories = new HashSet<>();
 
     /** Accessed only by the thread that calls {@link #deleteUnneededDirectories}. */
@@ -56,11 +56,11 @@ public final class ImportStagingArea {
     }
 
     public ImportStagingArea(
-            QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeSpace) {
+            QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeBytesLookup) {
         this.bulkQueue = bulkQueue;
         this.settings = settings;
         this.root = ImportedDisks.of(settings).root();
-        this.freeSpace = freeSpace;
+        this.freeBytesLookup = freeBytesLookup;
     }
 
     public QemuSettings settings() {
@@ -89,7 +89,7 @@ public final class ImportStagingArea {
     }
 
     public ImportMonitor createMonitor(Path directory) {
-        return new ImportMonitor(directory, freeSpace);
+        return new ImportMonitor(directory, freeBytesLookup);
     }
 
     /** Waits for a slot in this server's queue of bulk jobs, and then copies the disks. */

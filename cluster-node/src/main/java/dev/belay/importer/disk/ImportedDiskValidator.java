@@ -116,8 +116,8 @@ final class ImportedDiskValidator {
         var message =
                 "%s should be a raw disk, but its header says that it is ".formatted(file.name());
         var remedy = "Give it the extension of its format";
-        if (content instanceof ImageContent.Unsupported(var description, var command)) {
-            message += description + ".";
+        if (content instanceof ImageContent.Unsupported(var contentKind, var command)) {
+            message += contentKind + ".";
             remedy = "Run " + command;
         } else {
             message += content instanceof ImageContent.Qcow2 ? "a qcow2 image." : "a VHD image.";
@@ -166,7 +166,7 @@ final class ImportedDiskValidator {
                         "Remove --disk for this disk.");
             }
         } else if (disk.location() instanceof ForeignVm.ImageFile declaredFile
-                && (declaredFile.minParentCount() > 0
+                && (declaredFile.minBackingFileCount() > 0
                         || declaredFile.reference().matches("(?i).*(-\\d{6}\\.vmdk|\\.avhdx?)"))
                 && !declaredFile.reference().endsWith(String.valueOf(file.path().getFileName()))) {
             warn(

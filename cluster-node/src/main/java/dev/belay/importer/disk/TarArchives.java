@@ -55,9 +55,9 @@ final class TarArchives {
     }
 
     /** Returns the regular files in an uncompressed tar file, by name. Reads only the headers. */
-    static Map<String, FileSlice> listFiles(Path file) throws IOException {
+    static Map<String, FileSlice> listFiles(Path archive) throws IOException {
         var filesByName = new LinkedHashMap<String, FileSlice>();
-        try (var channel = new ReadLimitedChannel(FileChannel.open(file));
+        try (var channel = new ReadLimitedChannel(FileChannel.open(archive));
                 var tar = new TarFile(channel)) {
             for (var entry : tar.getEntries()) {
                 // Commons Compress miscalculates the data offset of these entries.
@@ -70,8 +70,8 @@ final class TarArchives {
                             normalizeName(entry.getName()),
                             new FileSlice(
                                     FileSlice.toDisplayText(
-                                            file + "/" + normalizeName(entry.getName())),
-                                    file,
+                                            archive + "/" + normalizeName(entry.getName())),
+                                    archive,
                                     entry.getDataOffset(),
                                     entry.getRealSize(),
                                     true,
@@ -87,7 +87,7 @@ final class TarArchives {
             throw new ImportException(
                     "The archive %s is truncated or damaged, or uses an unsupported tar feature: %s."
                             .formatted(
-                                    FileSlice.toDisplayText(file),
+                                    FileSlice.toDisplayText(archive),
                                     FileSlice.toDisplayText(String.valueOf(e.getMessage()))),
                     "If tar can extract it, import the extracted .ovf file. Otherwise, export or copy it again.");
         }
@@ -117,11 +117,11 @@ final class TarArchives {
                 && !isAppleDouble(entry.getName());
     }
 
-    static ImportException damagedArchiveError(Path file, @Nullable String reason) {
+    static ImportException damagedArchiveError(Path archive, @Nullable String reason) {
         return new ImportException(
                 "The archive %s is truncated or damaged: %s."
                         .formatted(
-                                FileSlice.toDisplayText(file),
+                                FileSlice.toDisplayText(archive),
                                 reason == null
                                         ? "it ends too early"
                                         : FileSlice.toDisplayText(reason)),
@@ -143,15 +143,15 @@ final class TarArchives {
             var firstBytes = FileSlice.of(file).readFirstBytes(8);
             this.channel = FileChannel.open(file);
             try {
-                var raw = new BufferedInputStream(Channels.newInputStream(channel), BUFFER_BYTES);
+                var fileStream = new BufferedInputStream(Channels.newInputStream(channel), BUFFER_BYTES);
                 this.tar =
                         new TarArchiveInputStream(
                                 limitReads(
                                         isGzip(firstBytes)
-                                                ? new GZIPInputStream(raw, BUFFER_BYTES)
+                                                ? new GZIPInputStream(fileStream, BUFFER_BYTES)
                                                 : isZstd(firstBytes)
-                                                        ? new ZstdCompressorInputStream(raw)
-                                                        : raw));
+                                                        ? new ZstdCompressorInputStream(fileStream)
+                                                        : fileStream));
             } catch (IOException e) {
                 channel.close();
                 throw damagedArchiveError(file, e.getMessage());

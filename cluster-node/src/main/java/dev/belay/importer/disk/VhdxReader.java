@@ -81,13 +81,13 @@ final class VhdxReader {
         blockTable = requireEntry(regionsByGuid, BLOCK_TABLE_GUID);
         long metadataOffset = requireEntry(regionsByGuid, METADATA_GUID).offset();
         var metadata = read(metadataOffset, TABLE_BYTES);
-        var items = parseEntries(metadata, metadata.getShort(10), 32, false);
-        var parameters = read(metadataOffset + requireEntry(items, PARAMETERS_GUID).offset(), 8);
+        var metadataItems = parseEntries(metadata, metadata.getShort(10), 32, false);
+        var parameters = read(metadataOffset + requireEntry(metadataItems, PARAMETERS_GUID).offset(), 8);
         blockSize = parameters.getInt(0);
         sectorSize =
-                read(metadataOffset + requireEntry(items, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
+                read(metadataOffset + requireEntry(metadataItems, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
         diskSize =
-                read(metadataOffset + requireEntry(items, DISK_SIZE_GUID).offset(), 8).getLong(0);
+                read(metadataOffset + requireEntry(metadataItems, DISK_SIZE_GUID).offset(), 8).getLong(0);
         if (Integer.bitCount(blockSize) != 1
                 || blockSize < MIB
                 || blockSize > 256 * MIB
@@ -101,7 +101,7 @@ final class VhdxReader {
         parentLocator =
                 hasParent
                         ? readParentLocator(
-                                metadataOffset, requireEntry(items, PARENT_LOCATOR_GUID))
+                                metadataOffset, requireEntry(metadataItems, PARENT_LOCATOR_GUID))
                         : Map.of();
         if (hasParent && parentPaths().isEmpty()) {
             throw damagedFileError("it does not name its parent");
@@ -220,10 +220,10 @@ final class VhdxReader {
                                 Math.min(buffer.length, length - position));
                     }
                 }
-                case BLOCK_FULLY_PRESENT -> copy(fileOffset(entry), offset, length, buffer, sink);
+                case BLOCK_FULLY_PRESENT -> copy(fileOffsetOf(entry), offset, length, buffer, sink);
                 case BLOCK_PARTIALLY_PRESENT -> {
                     long bitmapOffset =
-                            fileOffset(
+                            fileOffsetOf(
                                     readBlockTableEntry(
                                             block / blocksPerGroup * (blocksPerGroup + 1)
                                                     + blocksPerGroup));
@@ -241,7 +241,7 @@ final class VhdxReader {
                         int to = presentSectors.nextClearBit(from);
                         long offsetInBlock = (long) from * sectorSize;
                         copy(
-                                fileOffset(entry) + offsetInBlock,
+                                fileOffsetOf(entry) + offsetInBlock,
                                 offset + offsetInBlock,
                                 (to - from) * sectorSize,
                                 buffer,
@@ -268,7 +268,7 @@ final class VhdxReader {
         return read(blockTable.offset() + index * Long.BYTES, Long.BYTES).getLong(0);
     }
 
-    private long fileOffset(long entry) {
+    private long fileOffsetOf(long entry) {
         if ((entry & 7) < BLOCK_FULLY_PRESENT || (entry & -MIB) < MIB) {
             throw damagedFileError("its block table is invalid");
         }

@@ -76,7 +76,7 @@ final class VmExport {
     }
 
     static VmExport open(Path path) throws IOException {
-        var file = Files.isDirectory(path) ? findDescription(path.toRealPath()) : path.toRealPath();
+        var file = Files.isDirectory(path) ? findDescriptionOrArchive(path.toRealPath()) : path.toRealPath();
         var wholeFile = FileSlice.of(file);
         var head = wholeFile.readFirstBytes(512);
         if (new String(head, ISO_8859_1).startsWith("VMA\0")
@@ -87,7 +87,7 @@ final class VmExport {
         }
         if (!TarArchives.isArchive(head)) {
             return new VmExport(
-                    file, Map.of(), String.valueOf(file.getFileName()), readUpToLimit(wholeFile));
+                    file, Map.of(), String.valueOf(file.getFileName()), readBounded(wholeFile));
         }
         try (var tar = new TarArchives.SequentialReader(file)) {
             var firstEntry = tar.nextFile();
@@ -119,11 +119,11 @@ final class VmExport {
                                         "The archive %s has no .ovf file and does not start with ova.xml."
                                                 .formatted(wholeFile.name()),
                                         "Extract it, and pass the VM's description file."));
-        return new VmExport(file, ovaMembers, ovf.getKey(), readUpToLimit(ovf.getValue()));
+        return new VmExport(file, ovaMembers, ovf.getKey(), readBounded(ovf.getValue()));
     }
 
     /** Reads up to one byte beyond the limit, so that the parser can detect an oversized file. */
-    private static byte[] readUpToLimit(FileSlice source) throws IOException {
+    private static byte[] readBounded(FileSlice source) throws IOException {
         return source.readFirstBytes(VmDescriptionParser.MAX_BYTES + 1);
     }
 
@@ -141,7 +141,7 @@ final class VmExport {
         }
     }
 
-    private static Path findDescription(Path directory) throws IOException {
+    private static Path findDescriptionOrArchive(Path directory) throws IOException {
         var hyperVDirectory = directory.resolve(HYPER_V_CONFIG_DIRECTORY);
         var searchDirectory =
                 Files.isDirectory(hyperVDirectory, LinkOption.NOFOLLOW_LINKS)
@@ -194,13 +194,13 @@ final class VmExport {
      * "KDMV". Any other chunk with that signature is a separate disk, and is rejected.
      */
     List<FileSlice> findChunks(String reference) throws IOException {
-        var wholeFile = find(reference);
+        var wholeFile = findFile(reference);
         if (wholeFile.isPresent() || !isOvf(descriptionName)) {
             return wholeFile.stream().toList();
         }
         var chunks = new ArrayList<FileSlice>();
         while (true) {
-            var nextChunk = find(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size()));
+            var nextChunk = findFile(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size()));
             if (nextChunk.isEmpty()) {
                 break;
             }
@@ -220,7 +220,7 @@ final class VmExport {
      * Finds a referenced file. An OVF reference is tried both literally and URL-decoded, because
      * many exporters omit the required URL encoding.
      */
-    Optional<FileSlice> find(String reference) throws IOException {
+    Optional<FileSlice> findFile(String reference) throws IOException {
         var literalMatch = findByExactName(reference);
         return literalMatch.isEmpty() && isOvf(descriptionName)
                 ? findByExactName(urlDecode(reference))
@@ -263,13 +263,13 @@ final class VmExport {
             return List.of();
         }
         var usedFiles = new HashSet<>(files);
-        find(descriptionName).ifPresent(usedFiles::add);
+        findFile(descriptionName).ifPresent(usedFiles::add);
         var checksums = new ArrayList<FileChecksum>();
         for (var manifest : manifests()) {
-            var text = new String(readUpToLimit(manifest), UTF_8);
+            var text = new String(readBounded(manifest), UTF_8);
             for (var line : FileChecksum.parseManifest(text).entrySet()) {
                 try {
-                    find(line.getKey())
+                    findFile(line.getKey())
                             .filter(usedFiles::contains)
                             .ifPresent(usedFile ->
                                     checksums.add(new FileChecksum(usedFile, line.getValue())));
@@ -286,7 +286,7 @@ final class VmExport {
      * all manifests that do not belong to another OVF file.
      */
     private List<FileSlice> manifests() throws IOException {
-        var matchingManifest = find(descriptionName.replaceFirst("...$", "mf"));
+        var matchingManifest = findFile(descriptionName.replaceFirst("...$", "mf"));
         if (matchingManifest.isPresent()) {
             return List.of(matchingManifest.get());
         }
@@ -300,7 +300,7 @@ final class VmExport {
             if (!ovfName.equals(candidate)
                     && candidate.startsWith(archivePrefix())
                     && (ovfName.equals(descriptionName) || !names.contains(ovfName))) {
-                find(candidate).ifPresent(manifests::add);
+                findFile(candidate).ifPresent(manifests::add);
             }
         }
         return manifests;

@@ -27,7 +27,7 @@ final class XvaDiskExtractor {
             Pattern.compile("(.+)/(\\d{1,9})(\\.checksum|\\.xxhash)?");
 
     private final Path archive;
-    private final Map<String, DiskCursor> disks = new HashMap<>();
+    private final Map<String, DiskCursor> cursorsByDirectory = new HashMap<>();
     private String lastChunkName = "";
     private byte[] lastChunk = new byte[0];
 
@@ -53,19 +53,19 @@ final class XvaDiskExtractor {
     /**
      * Writes each disk to its target file.
      *
-     * @param targets the targets, keyed by the disk's directory in the archive
+     * @param targetsByDirectory the targets, keyed by the disk's directory in the archive
      */
     static void extract(
             Path archive,
-            Map<String, Target> targets,
+            Map<String, Target> targetsByDirectory,
             ImportMonitor monitor,
             DoubleConsumer progress)
             throws IOException {
         var extractor = new XvaDiskExtractor(archive);
         try (var tar = new TarArchives.SequentialReader(archive)) {
-            for (var target : targets.entrySet()) {
+            for (var target : targetsByDirectory.entrySet()) {
                 var writer = new RawDiskWriter(target.getValue().file(), monitor);
-                extractor.disks.put(
+                extractor.cursorsByDirectory.put(
                         target.getKey(), new DiskCursor(writer, target.getValue().size()));
                 writer.setLength(target.getValue().size());
             }
@@ -78,7 +78,7 @@ final class XvaDiskExtractor {
             }
             // A disk's final chunk is exported even if it is all zeros, so a disk that ends early
             // indicates a truncated archive.
-            extractor.disks.forEach((directory, disk) -> {
+            extractor.cursorsByDirectory.forEach((directory, disk) -> {
                 if (disk.offset < disk.size) {
                     throw TarArchives.damagedArchiveError(
                             archive,
@@ -87,7 +87,7 @@ final class XvaDiskExtractor {
                 }
             });
         } finally {
-            for (var disk : extractor.disks.values()) {
+            for (var disk : extractor.cursorsByDirectory.values()) {
                 disk.writer.close();
             }
         }
@@ -95,7 +95,7 @@ final class XvaDiskExtractor {
 
     private void processEntry(String name, byte[] content) throws IOException {
         var matcher = CHUNK_NAME.matcher(name);
-        var disk = matcher.matches() ? disks.get(matcher.group(1)) : null;
+        var disk = matcher.matches() ? cursorsByDirectory.get(matcher.group(1)) : null;
         if (disk == null) {
             return;
         }

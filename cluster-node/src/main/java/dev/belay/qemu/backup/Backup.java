@@ -47,7 +47,7 @@ public final class Backup {
     private final QemuSettings settings;
     private final CountDownLatch workerExited = new CountDownLatch(1);
     private final ProgressJob progressJob = new ProgressJob(this::cancel);
-    private final ProgressStream reporter = progressJob.reporter();
+    private final ProgressStream reporter = progressJob.nonThrowingReporter();
     private final CompletableFuture<BulkQueue.Slot> queueSlot = new CompletableFuture<>();
 
     /** Empty unless the backup was aborted. */
@@ -122,7 +122,7 @@ public final class Backup {
         SnapshotHandle.removeStale(replica, isNewBackupRunning);
     }
 
-    public ProgressChannel progressLines() {
+    public ProgressChannel progressChannel() {
         return new ProgressChannel(progressJob);
     }
 
@@ -170,8 +170,8 @@ public final class Backup {
                                         + bytesRead.percent()
                                                 * (100 - BackupDiskCopier.COPY_PHASE_PERCENT)
                                                 / 100,
-                                bytesRead.done(),
-                                bytesRead.total());
+                                bytesRead.doneBytes(),
+                                bytesRead.totalBytes());
                     });
             reporter.reportPercent(100);
             // Pruning cannot be canceled once it has begun.
@@ -265,7 +265,7 @@ public final class Backup {
         var result =
                 Map.of(
                         "server", job.disks().server().value(),
-                        "folder", writer.path().toString(),
+                        "folder", writer.finalPath().toString(),
                         "mountPoint", mount.mountPoint(),
                         "fileSystem", mount.fileSystem(),
                         "removed", pruneResult.removed());

@@ -93,7 +93,7 @@ final class BackupDiskCopier {
 
     private void reportVerification(ByteProgress progress) {
         throwIfCanceled.run();
-        reporter.reportBytes(COPY_PHASE_PERCENT, progress.done(), progress.total());
+        reporter.reportBytes(COPY_PHASE_PERCENT, progress.doneBytes(), progress.totalBytes());
     }
 
     /** Copies the disks, and returns whether any disk has changed since the previous backup. */
@@ -118,7 +118,7 @@ final class BackupDiskCopier {
                         images.saveChanges(
                                 disk.source(), disk.dataMap(), backingImage.get(), image, progress);
             } else {
-                images.save(disk.source(), disk.dataMap(), image, progress);
+                images.saveWholeDisk(disk.source(), disk.dataMap(), image, progress);
                 changed = true;
             }
             copiedBytes += disk.dataMap().dataBytes();

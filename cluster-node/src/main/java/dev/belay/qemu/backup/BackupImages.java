@@ -43,9 +43,9 @@ final class BackupImages {
     /**
      * Saves a whole disk.
      *
-     * @param progress receives the number of data bytes saved so far
+     * @param onBytesSaved receives the number of data bytes saved so far
      */
-    void save(RawDisk disk, DataMap dataMap, Path target, LongConsumer progress)
+    void saveWholeDisk(RawDisk disk, DataMap dataMap, Path target, LongConsumer onBytesSaved)
             throws IOException {
         var convert =
                 qemuImg("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
@@ -53,7 +53,7 @@ final class BackupImages {
                                 "-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
         run(
                 convert.toTool(),
-                status -> progress.accept(status.processedBytes(dataMap.dataBytes())));
+                status -> onBytesSaved.accept(status.processedBytes(dataMap.dataBytes())));
     }
 
     /**
@@ -69,7 +69,7 @@ final class BackupImages {
      * @return whether anything differs
      */
     boolean saveChanges(
-            RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer progress)
+            RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer onBytesSaved)
             throws IOException {
         var baseMap = readDataMap(target.resolveSibling(base).toString(), "qcow2");
         var chunksToCompare = dataMap.union(baseMap);
@@ -111,7 +111,7 @@ final class BackupImages {
                                         1,
                                         (double) status.processedBytes(dataMap.imageSize())
                                                 / bytesToCompare);
-                        progress.accept((long) (fractionDone * dataMap.dataBytes()));
+                        onBytesSaved.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
             return Files.size(target) > emptyImageBytes
                     || baseMap.imageSize() != dataMap.imageSize();

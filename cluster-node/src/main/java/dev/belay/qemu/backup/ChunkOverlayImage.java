@@ -75,7 +75,7 @@ final class ChunkOverlayImage {
                         Map.of(
                                 "driver", "qcow2",
                                 "file", Map.of("driver", "file", "filename", file.toString()),
-                                "data-file", disk.options(),
+                                "data-file", disk.blockdevOptions(),
                                 "backing", Map.of("driver", "qcow2")));
     }
 

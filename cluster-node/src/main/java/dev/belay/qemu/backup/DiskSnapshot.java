@@ -81,7 +81,7 @@ final class DiskSnapshot {
     }
 
     /** Exports the snapshot over NBD. */
-    void addExports() {
+    void addNbdExports() {
         for (var diskIndex : diskIndexes) {
             runQmp(
                     "blockdev-add",

@@ -8,9 +8,9 @@ import java.util.Map;
 /**
  * A raw disk to back up.
  *
- * @param options QEMU's block device options
+ * @param blockdevOptions QEMU's block device options
  */
-public record RawDisk(Map<String, Object> options) {
+public record RawDisk(Map<String, Object> blockdevOptions) {
     /**
      * Returns a disk that is read from a file. The file is not locked, because a lock would keep
      * the VM from starting.
@@ -30,6 +30,6 @@ public record RawDisk(Map<String, Object> options) {
 
     /** Returns the {@code json:} file name to pass to qemu-img. */
     String jsonFileName() throws IOException {
-        return "json:" + StoredJson.MAPPER.writeValueAsString(options);
+        return "json:" + StoredJson.MAPPER.writeValueAsString(blockdevOptions);
     }
 }

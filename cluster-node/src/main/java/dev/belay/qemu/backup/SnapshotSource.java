@@ -66,7 +66,7 @@ public final class SnapshotSource implements BackupSource {
                 .set("backup", List.of(AccessGrant.write(scratchFile)));
         snapshot.prepare(scratchFile);
         executor.run(snapshot::take);
-        snapshot.addExports();
+        snapshot.addNbdExports();
         var spec = replica.spec();
         return spec.mirroredDiskIndexes().stream()
                 .collect(

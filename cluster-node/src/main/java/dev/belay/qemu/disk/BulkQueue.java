@@ -70,7 +70,7 @@ public final class BulkQueue {
         var slot = new Slot(urgency, priority, jobKind);
         add(slot);
         try {
-            while (!awaitStart(slot)) {
+            while (!awaitStartBriefly(slot)) {
                 whileWaiting.accept(describeRunningJobs());
             }
             return slot;
@@ -127,7 +127,7 @@ public final class BulkQueue {
 
     @SuppressWarnings(
             "WaitNotInLoop") // The loop is in acquire(), whose callback must run without the lock.
-    private synchronized boolean awaitStart(Slot slot) {
+    private synchronized boolean awaitStartBriefly(Slot slot) {
         try {
             if (!running.contains(slot)) {
                 wait(POLL_MILLIS);

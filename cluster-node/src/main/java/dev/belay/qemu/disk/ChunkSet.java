@@ -42,17 +42,17 @@ public final class ChunkSet {
         return IntStream.iterate(
                         chunks.nextSetBit(0),
                         firstChunk -> firstChunk >= 0,
-                        firstChunk -> chunks.nextSetBit(rangeEnd(firstChunk, maxGapChunks)))
+                        firstChunk -> chunks.nextSetBit(endChunk(firstChunk, maxGapChunks)))
                 .mapToObj(firstChunk -> {
                     long from = firstChunk * chunkSize;
                     return new Range(
                             from,
-                            Math.min(diskSize, rangeEnd(firstChunk, maxGapChunks) * chunkSize)
+                            Math.min(diskSize, endChunk(firstChunk, maxGapChunks) * chunkSize)
                                     - from);
                 });
     }
 
-    private int rangeEnd(int firstChunk, int maxGapChunks) {
+    private int endChunk(int firstChunk, int maxGapChunks) {
         int end = firstChunk;
         for (int next = firstChunk;
                 next >= 0 && next - end <= maxGapChunks;

@@ -18,7 +18,7 @@ public interface CopyMonitor {
      *
      * @param bytes the amount of data to copy
      */
-    default void runWhenAdmitted(long bytes, Await.Step copy) throws IOException {
+    default void runWhenCopySlotIsFree(long bytes, Await.Step copy) throws IOException {
         copy.run();
     }
 }

@@ -271,7 +271,7 @@ public final class DiskChecksums implements AutoCloseable {
     }
 
     /** Returns the hashes, concatenated in chunk order. */
-    public ByteBuffer bytes() {
+    public ByteBuffer concatenatedHashes() {
         return hashes.asReadOnlyBuffer();
     }
 

@@ -97,7 +97,7 @@ final class DiskCopyCreator {
             var image = disk.path().get();
             qemuImg.requireNotTruncated(disk);
             long dataBytes = qemuImg.dataBytes(disk, image);
-            monitor.runWhenAdmitted(
+            monitor.runWhenCopySlotIsFree(
                     dataBytes, () -> copyImage(disk, image, dataBytes, partialFile));
         }
         enlargeFile(partialFile, disk);
@@ -114,16 +114,16 @@ final class DiskCopyCreator {
                 new BackgroundVerification(
                         progress -> BackupVerification.verifyImage(Path.of(image), progress))) {
             qemuImg.copy(disk, image, dataBytes, target);
-            var problem =
-                    verification.await(verifiedBytes -> {
+            var damage =
+                    verification.await(verificationProgress -> {
                         monitor.checkCanceled();
-                        monitor.onProgress(verifiedBytes);
+                        monitor.onProgress(verificationProgress);
                     });
-            if (problem.isPresent()) {
+            if (damage.isPresent()) {
 
                 throw new HypervisorException(
                         "The backup in %1$s is damaged: %2$s. Find an intact one with: belay vm backup verify %1$s"
-                                .formatted(Path.of(image).getParent(), problem.get()),
+                                .formatted(Path.of(image).getParent(), damage.get()),
                         true);
             }
         } catch (HypervisorException e) {

@@ -67,7 +67,7 @@ public final class DiskCopyFiles {
         this.paths = new DiskCopyPaths(settings);
         this.markers = new DiskCopyMarkers(paths);
         this.qemuImg = new QemuImg(settings, monitor);
-        this.uefi = settings.uefi();
+        this.uefi = settings.uefiFiles();
         this.creator =
                 new DiskCopyCreator(paths, markers, qemuImg, ImportedDisks.of(settings), monitor);
         this.formerVmDisks = new FormerVmDisks(paths, markers, this::mergeAllOverlays);
@@ -133,7 +133,7 @@ public final class DiskCopyFiles {
         boolean neverCreated =
                 disks.stream().noneMatch(disk -> Files.exists(paths.diskFile(vm, disk)))
                         && (history.newDiskNames().isEmpty() || paths.diskNames(vm).isEmpty());
-        if (!history.hasRun() && (neverCreated || DiskCopyMarkers.isUnused(marker))) {
+        if (!history.hasVmRun() && (neverCreated || DiskCopyMarkers.isUnused(marker))) {
             creator.createForFirstStart(vm, epoch, disks);
             preallocate(vm, disks);
             enrollCertificates(spec, history);
@@ -172,7 +172,7 @@ public final class DiskCopyFiles {
      */
     private void enrollCertificates(VmSpec spec, DiskHistory history) throws IOException {
         for (var disk : spec.disks()) {
-            boolean isNew = !history.hasRun() || history.newDiskNames().contains(disk.name());
+            boolean isNew = !history.hasVmRun() || history.newDiskNames().contains(disk.name());
             if (disk.isUefiVariableStore()
                     && (spec.secureBoot2023()
                             || (isNew
@@ -202,7 +202,7 @@ public final class DiskCopyFiles {
     private void preallocate(VmName vm, List<DiskSpec> disks) {
         for (var disk : disks) {
             try {
-                DiskCopySpace.preallocate(qemuImg, paths.diskFile(vm, disk), disk)
+                DiskCopySpace.preallocateIfRequested(qemuImg, paths.diskFile(vm, disk), disk)
                         .ifPresent(reason -> log.warn("A disk of {} stays thin. {}", vm, reason));
             } catch (IOException | HypervisorException e) {
                 log.warn("A disk of {} stays thin", vm, e);
@@ -289,7 +289,7 @@ public final class DiskCopyFiles {
                                 + " are in "
                                 + file
                                 + ", which is missing. The VM was not started. Restore the file. Only if it is permanently lost and you accept an older state of the disk, delete "
-                                + paths.markerFile(vm)
+                                + paths.notReadyMarkerFile(vm)
                                 + ".",
                         false);
             }
@@ -529,7 +529,7 @@ public final class DiskCopyFiles {
      * snapshot. Even a deleted VM's copies are marked, because another VM may have inherited those
      * disks after the backup was taken.
      */
-    public void markAllOutdated() throws IOException {
+    public void markAllRolledBack() throws IOException {
         for (var directory : paths.directories()) {
             if (paths.vmOf(directory).isPresent()) {
                 DiskCopyMarkers.markRolledBack(directory);

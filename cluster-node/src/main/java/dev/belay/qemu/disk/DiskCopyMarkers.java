@@ -59,28 +59,28 @@ final class DiskCopyMarkers {
     }
 
     static Optional<Marker> readMarker(Path directory) throws IOException {
-        return read(directory.resolve(DiskCopyPaths.MARKER_FILE), Marker.class);
+        return read(directory.resolve(DiskCopyPaths.NOT_READY_MARKER_FILE), Marker.class);
     }
 
     void writeMarker(VmName vm, Marker marker) throws IOException {
-        DurableFile.write(paths.markerFile(vm), StoredJson.MAPPER.writeValueAsString(marker));
+        DurableFile.write(paths.notReadyMarkerFile(vm), StoredJson.MAPPER.writeValueAsString(marker));
     }
 
     void removeMarker(VmName vm) throws IOException {
-        if (Files.deleteIfExists(paths.markerFile(vm))) {
+        if (Files.deleteIfExists(paths.notReadyMarkerFile(vm))) {
             DurableFile.force(paths.directory(vm));
         }
     }
 
     static boolean isUnused(Optional<Marker> marker) {
-        return marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.UNUSED)
+        return marker.filter(existing -> existing.kind() == Marker.Kind.UNUSED)
                 .isPresent();
     }
 
     boolean isMarked(VmName vm, Marker.Kind kind, Epoch epoch) throws IOException {
         return readMarker(vm)
-                .filter(existingMarker ->
-                        existingMarker.kind() == kind && existingMarker.epoch().equals(epoch))
+                .filter(existing ->
+                        existing.kind() == kind && existing.epoch().equals(epoch))
                 .isPresent();
     }
 
@@ -107,7 +107,7 @@ final class DiskCopyMarkers {
     static void clearEpochs(Path directory) throws IOException {
         for (var file : DiskCopyPaths.metadataFiles(directory)) {
             // Incomplete or outdated copies must stay marked as such.
-            if (!Set.of(DiskCopyPaths.MARKER_FILE, DiskCopyPaths.ROLLBACK_FILE)
+            if (!Set.of(DiskCopyPaths.NOT_READY_MARKER_FILE, DiskCopyPaths.ROLLBACK_FILE)
                     .contains(file.getFileName().toString())) {
                 Files.deleteIfExists(file);
             }

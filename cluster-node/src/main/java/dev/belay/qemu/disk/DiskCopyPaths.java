@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  */
 public final class DiskCopyPaths {
     static final String FIRST_EPOCH_FILE = "since.json";
-    static final String MARKER_FILE = "mark.json";
+    static final String NOT_READY_MARKER_FILE = "mark.json";
     private static final String SYNCED_EPOCH_FILE = "filled.json";
     static final String RESYNC_BASE_FILE = "base.json";
     private static final String UNUSED_DISKS_FILE = "unused.json";
@@ -32,7 +32,7 @@ public final class DiskCopyPaths {
     private static final String COPY_SUFFIX = ".raw";
     private static final String PARTIAL_SUFFIX = ".new";
     private static final String SET_ASIDE_INFIX = ".before-";
-    private static final String ORIGIN_INFIX = ".of-";
+    private static final String PREVIOUS_OWNER_INFIX = ".of-";
     private static final String PREVIOUS_CLUSTER_INFIX = SET_ASIDE_INFIX + "this-cluster";
 
     private final Path root;
@@ -97,8 +97,8 @@ public final class DiskCopyPaths {
      * Returns the marker file, which records why the copies are not ready for use. Ready copies
      * have no marker.
      */
-    Path markerFile(VmName vm) {
-        return directory(vm).resolve(MARKER_FILE);
+    Path notReadyMarkerFile(VmName vm) {
+        return directory(vm).resolve(NOT_READY_MARKER_FILE);
     }
 
     /**
@@ -111,7 +111,7 @@ public final class DiskCopyPaths {
 
     /**
      * Returns the file that records the epoch of the last completed sync. Unlike the {@link
-     * #markerFile}, this file is kept after the sync.
+     * #notReadyMarkerFile}, this file is kept after the sync.
      */
     Path syncedEpochFile(VmName vm) {
         return directory(vm).resolve(SYNCED_EPOCH_FILE);
@@ -170,18 +170,18 @@ public final class DiskCopyPaths {
      * Returns the temporary directory that is used while {@code vm} inherits the disks of {@code
      * originVm}.
      */
-    Path stagingDirectory(VmName vm, Epoch epoch, VmName originVm) {
-        return root.resolve(vm + SET_ASIDE_INFIX + epoch + ORIGIN_INFIX + originVm);
+    Path stagingDirectory(VmName vm, Epoch epoch, VmName previousOwner) {
+        return root.resolve(vm + SET_ASIDE_INFIX + epoch + PREVIOUS_OWNER_INFIX + previousOwner);
     }
 
     /** Finds an existing {@link #stagingDirectory} whose epoch is later than {@code afterEpoch}. */
-    Optional<Path> findStagingDirectory(VmName vm, Epoch afterEpoch, VmName originVm)
+    Optional<Path> findStagingDirectory(VmName vm, Epoch afterEpoch, VmName previousOwner)
             throws IOException {
         var pattern =
                 Pattern.compile(
                         Pattern.quote(vm + SET_ASIDE_INFIX)
                                 + "e([0-9]{1,18})"
-                                + Pattern.quote(ORIGIN_INFIX + originVm));
+                                + Pattern.quote(PREVIOUS_OWNER_INFIX + previousOwner));
         return setAsideDirectories(vm).stream()
                 .filter(directory -> {
                     var matcher = pattern.matcher(directory.getFileName().toString());
@@ -278,7 +278,7 @@ public final class DiskCopyPaths {
                         UNUSED_DISKS_FILE,
                         ROLLBACK_FILE,
                         FIRST_EPOCH_FILE,
-                        MARKER_FILE)
+                        NOT_READY_MARKER_FILE)
                 .map(directory::resolve)
                 .toList();
     }

@@ -126,7 +126,7 @@ public final class DiskCopySpace {
      * Preallocates the disk's space if the specification requests preallocation. Returns an error
      * message on failure.
      */
-    static Optional<String> preallocate(QemuImg qemuImg, Path diskFile, DiskSpec disk)
+    static Optional<String> preallocateIfRequested(QemuImg qemuImg, Path diskFile, DiskSpec disk)
             throws IOException {
         var preallocationProblem =
                 preallocationProblem(

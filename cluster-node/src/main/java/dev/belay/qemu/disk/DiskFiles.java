@@ -60,7 +60,7 @@ public final class DiskFiles {
         };
     }
 
-    public static String format(DiskSpec disk) {
+    public static String formatOf(DiskSpec disk) {
         return switch (disk.kind()) {
             case EPHEMERAL -> "qcow2";
             case MIRRORED -> "raw";
@@ -79,16 +79,16 @@ public final class DiskFiles {
      * Prepares the disks for a VM start: creates the ephemeral disks and readies the local copies
      * of mirrored disks.
      */
-    public void prepare(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
-        prepare(spec, epoch, history, CopyMonitor.NONE);
+    public void prepareForStart(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
+        prepareForStart(spec, epoch, history, CopyMonitor.NONE);
     }
 
-    public void prepare(VmSpec spec, Epoch epoch, DiskHistory history, CopyMonitor monitor)
+    public void prepareForStart(VmSpec spec, Epoch epoch, DiskHistory history, CopyMonitor monitor)
             throws IOException {
-        if (!history.hasRun()) {
+        if (!history.hasVmRun()) {
             spec.disks().stream()
                     .filter(disk -> disk.kind() == DiskKind.EPHEMERAL)
-                    .forEach(new ImageTruncationCheck(settings)::requireComplete);
+                    .forEach(new ImageTruncationCheck(settings)::requireNotTruncated);
         }
         new DiskCopyFiles(settings, monitor).prepareForStart(spec, epoch, history);
         createEphemeralOverlays(spec, epoch);
@@ -107,7 +107,7 @@ public final class DiskFiles {
      * Returns the indexes of the writable disks on shared storage, which only one server may use at
      * a time.
      */
-    public static List<Integer> writableSharedIndexes(VmSpec spec) {
+    public static List<Integer> writableSharedDiskIndexes(VmSpec spec) {
         return diskIndexes(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
     }
 

@@ -95,7 +95,7 @@ public final class DiskSensor implements Sensor {
      * system.
      */
     private Optional<String> findMountProblem() {
-        return mounts.refresh()
+        return mounts.withCurrentMounts()
                 .findMissingMount(disksDir)
                 .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));
     }

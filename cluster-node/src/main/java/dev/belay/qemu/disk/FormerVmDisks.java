@@ -63,7 +63,7 @@ final class FormerVmDisks {
             restoreSetAsideDirectory(vm, history);
         }
         if (!Files.exists(paths.directory(vm)) && history.inheritance().isPresent()) {
-            inherit(vm, epoch, history.predecessorEpoch(), history.inheritance().get());
+            inheritFromDifferentlyNamedVm(vm, epoch, history.predecessorEpoch(), history.inheritance().get());
         }
     }
 
@@ -71,7 +71,7 @@ final class FormerVmDisks {
      * Transfers disks to this VM from a former VM that had a different name. The disks pass through
      * a staging directory, so that the transfer can resume after a crash.
      */
-    private void inherit(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
+    private void inheritFromDifferentlyNamedVm(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
             throws IOException {
         var staging = paths.findStagingDirectory(vm, predecessorEpoch, inheritance.vm());
         if (staging.isEmpty()) {
@@ -92,7 +92,7 @@ final class FormerVmDisks {
         var directories = new ArrayList<>(paths.setAsideDirectories(inheritance.vm()));
         directories.add(paths.directory(inheritance.vm()));
         for (var directory : directories) {
-            if (DiskCopyMarkers.firstEpoch(directory).filter(inheritance::includes).isPresent()) {
+            if (DiskCopyMarkers.firstEpoch(directory).filter(inheritance::includesEpoch).isPresent()) {
                 return Optional.of(directory);
             }
         }
@@ -100,7 +100,7 @@ final class FormerVmDisks {
     }
 
     boolean ownsDirectory(VmName vm, DiskHistory history) throws IOException {
-        return markers.firstEpoch(vm).map(history::ownsDisksOfEpoch).orElse(history.hasRun());
+        return markers.firstEpoch(vm).map(history::ownsDisksOfEpoch).orElse(history.hasVmRun());
     }
 
     /**
@@ -128,7 +128,7 @@ final class FormerVmDisks {
             }
         }
         var logSuffix = tryMergeOverlays(vm, marker);
-        move(paths.directory(vm), setAsideDirectory);
+        moveDurably(paths.directory(vm), setAsideDirectory);
         log.warn(
                 "Disks of former VM '{}' were moved to {}{}. Remove them when they are no longer needed",
                 vm,
@@ -149,11 +149,11 @@ final class FormerVmDisks {
                     vm,
                     setAsideDirectory,
                     e.getMessage());
-            move(paths.directory(vm), setAsideDirectory);
+            moveDurably(paths.directory(vm), setAsideDirectory);
         }
     }
 
-    private void move(Path directory, Path setAsideDirectory) throws IOException {
+    private void moveDurably(Path directory, Path setAsideDirectory) throws IOException {
         Files.move(directory, setAsideDirectory, StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.root());
     }
@@ -172,7 +172,7 @@ final class FormerVmDisks {
             if (directory.equals(paths.directory(vm))) {
                 forceSetAside(vm, setAsideDirectory);
             } else {
-                move(directory, setAsideDirectory);
+                moveDurably(directory, setAsideDirectory);
             }
         }
         if (Files.exists(setAsideDirectory)) {

@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
 public record ImageDependencies(
         List<String> readableFiles, List<String> writableFiles, List<URI> nbdServers) {
     private static final Pattern NBD_URI = Pattern.compile("nbd://[\\d.]+:\\d+");
-    private static final String DATA_FILE_POINTER = "/format-specific/data/data-file";
+    private static final String DATA_FILE_JSON_POINTER = "/format-specific/data/data-file";
 
     /**
      * Reads the dependencies from the image's backing chain. Throws if a writable image refers to
@@ -41,7 +41,7 @@ public record ImageDependencies(
         }
         var chain = new QemuImg(settings).backingChain(disk, path);
         var locations = new LinkedHashSet<>(chain.findValuesAsText("filename"));
-        chain.forEach(image -> locations.add(image.at(DATA_FILE_POINTER).asText()));
+        chain.forEach(image -> locations.add(image.at(DATA_FILE_JSON_POINTER).asText()));
         var files = locations.stream().filter(location -> location.startsWith("/")).toList();
         boolean isWritable = disk.kind() != DiskKind.EPHEMERAL && !disk.readOnly();
         for (var file : files) {
@@ -49,7 +49,7 @@ public record ImageDependencies(
                 rejectPrivateFile(settings, disk, Path.of(file));
             }
         }
-        var dataFile = chain.path(0).at(DATA_FILE_POINTER).asText();
+        var dataFile = chain.path(0).at(DATA_FILE_JSON_POINTER).asText();
         boolean writesDataFile = isWritable && files.contains(dataFile);
         if (writesDataFile && !parentDirectory(dataFile).equals(parentDirectory(path))) {
             throw new HypervisorException(

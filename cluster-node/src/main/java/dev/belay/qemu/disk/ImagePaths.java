@@ -19,7 +19,7 @@ import java.util.Optional;
  */
 public record ImagePaths(Path root, UefiFiles uefi) {
     public static ImagePaths of(QemuSettings settings) {
-        return new ImagePaths(settings.disksDir().resolve("images"), settings.uefi());
+        return new ImagePaths(settings.disksDir().resolve("images"), settings.uefiFiles());
     }
 
     public Path file(ClusterImage image) {

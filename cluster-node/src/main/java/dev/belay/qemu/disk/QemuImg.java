@@ -70,7 +70,7 @@ public final class QemuImg {
     }
 
     void requireNotTruncated(DiskSpec disk) {
-        truncationCheck.requireComplete(disk);
+        truncationCheck.requireNotTruncated(disk);
     }
 
     /** Describes an image and each of its backing files, topmost first. */
@@ -117,13 +117,13 @@ public final class QemuImg {
                     true);
         }
         try {
-            var convert =
+            var convertCommand =
                     QemuImgCommand.convert(settings)
                             .withArgs("-W").withoutSmallHoles(neededBytes, sizeBytes(disk), freeBytes)
 .withArgs("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
                             .withArgs(image, target.toString());
-            run("be copied from " + image, disk.name(), convert.toTool(), neededBytes);
+            run("be copied from " + image, disk.name(), convertCommand.toTool(), neededBytes);
         } catch (HypervisorException e) {
             Files.deleteIfExists(target);
             throw e;
@@ -137,11 +137,11 @@ public final class QemuImg {
      * @param backingFile a file in the overlay's directory
      */
     void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String backingFormat) {
-        var create =
+        var createCommand =
                 QemuImgCommand.of(settings, "create", "-q", "-f", "qcow2")
                         .withArgs("-b", backingFile.getFileName().toString(), "-F", backingFormat)
                         .withArgs(overlay.toString());
-        run("be set up with overlay " + overlay, disk.name(), create.toTool(), 0);
+        run("be set up with overlay " + overlay, disk.name(), createCommand.toTool(), 0);
     }
 
     /**
@@ -169,22 +169,22 @@ public final class QemuImg {
 
     /** Merges an overlay into its backing file. */
     void commit(String diskName, Path overlay) {
-        var commit =
+        var commitCommand =
                 QemuImgCommand.of(
                         settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
         run(
                 "be merged with overlay " + overlay,
                 diskName,
-                commit.toTool(),
+                commitCommand.toTool(),
                 overlay.toFile().length());
     }
 
     /**
      * Runs the command and returns its output. Reports progress unless {@code totalBytes} is 0.
      *
-     * @param action completes the error message "Disk 'x' could not ..."
+     * @param errorPhrase completes the error message "Disk 'x' could not ..."
      */
-    private String run(String action, String diskName, Tool tool, long totalBytes) {
+    private String run(String errorPhrase, String diskName, Tool tool, long totalBytes) {
         Tool.Result result;
         try {
             result =
@@ -201,7 +201,7 @@ public final class QemuImg {
         }
         if (!result.isSuccess()) {
             throw new HypervisorException(
-                    "Disk '" + diskName + "' could not " + action + ": " + result.errorMessage(),
+                    "Disk '" + diskName + "' could not " + errorPhrase + ": " + result.errorMessage(),
                     true);
         }
         return result.output();

@@ -140,7 +140,7 @@ final class UefiVariables {
                             variable,
                             VARIABLE_HEADER_BYTES,
                             (entry.getKey() + "\0").getBytes(UTF_16LE))) {
-                for (var certificate : certificates(entry.getKey())) {
+                for (var certificate : bundledCertificates(entry.getKey())) {
                     if (IntStream.range(0, variable.length)
                             .noneMatch(offset -> matchesAt(variable, offset, certificate))) {
                         out.write(signatureList(certificate));
@@ -170,7 +170,7 @@ final class UefiVariables {
                 .array();
     }
 
-    private static List<byte[]> certificates(String variableName) throws IOException {
+    private static List<byte[]> bundledCertificates(String variableName) throws IOException {
         try (var in =
                 UefiVariables.class.getResourceAsStream(
                         "microsoft-2023-" + variableName + ".pem")) {

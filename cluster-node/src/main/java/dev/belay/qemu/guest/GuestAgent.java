@@ -112,7 +112,7 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /** Flushes the guest's file systems and blocks further writes to them. */
-    public void freeze() throws IOException {
+    public void freezeFileSystems() throws IOException {
         var reply = execute("guest-fsfreeze-freeze");
         if (!reply.has("return")) {
             throw refusalException(reply);
@@ -123,7 +123,7 @@ public final class GuestAgent implements AutoCloseable {
      * Thaws the file systems. If none is frozen, this method succeeds even when the agent rejects
      * the command.
      */
-    public void thaw() throws IOException {
+    public void thawFileSystems() throws IOException {
         var reply = execute("guest-fsfreeze-thaw");
         if (!reply.has("return") && areFileSystemsFrozen()) {
             throw refusalException(reply);

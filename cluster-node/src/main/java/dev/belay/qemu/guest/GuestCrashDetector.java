@@ -77,7 +77,7 @@ public final class GuestCrashDetector {
     }
 
     /** Returns a user-facing description of the failure, or empty if none is detected. */
-    public Optional<String> problem() {
+    public Optional<String> findProblem() {
         var rebootLoop = detectRebootLoop();
         return rebootLoop.isPresent() || consoleLog.toFile().length() == logLengthAtClear
                 ? rebootLoop

@@ -23,24 +23,24 @@ public record GuestScreenshot(InputStream image) implements DataChannel {
      * Takes a screenshot.
      *
      * @param accessGrants controls which files the sandboxed QEMU may access
-     * @param file a temporary file for QEMU's output, which is deleted before this method returns
+     * @param tempFile a temporary file for QEMU's output, which is deleted before this method returns
      */
-    public static GuestScreenshot take(QmpClient qmp, AccessGrants accessGrants, Path file)
+    public static GuestScreenshot take(QmpClient qmp, AccessGrants accessGrants, Path tempFile)
             throws IOException {
-        var grantGroup = file.getFileName().toString();
+        var grantGroup = tempFile.getFileName().toString();
         try {
-            accessGrants.set(grantGroup, List.of(AccessGrant.write(file)));
+            accessGrants.set(grantGroup, List.of(AccessGrant.write(tempFile)));
             Await.result(
                     qmp.execute(
                             "screendump",
                             QmpClient.arguments()
-                                    .put("filename", file.toString())
+                                    .put("filename", tempFile.toString())
                                     .put("format", "png"),
                             COMMAND_TIMEOUT));
-            return new GuestScreenshot(Files.newInputStream(file, StandardOpenOption.READ));
+            return new GuestScreenshot(Files.newInputStream(tempFile, StandardOpenOption.READ));
         } finally {
             accessGrants.revoke(grantGroup);
-            Files.deleteIfExists(file);
+            Files.deleteIfExists(tempFile);
         }
     }
 

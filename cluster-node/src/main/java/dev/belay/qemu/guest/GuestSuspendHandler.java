@@ -22,7 +22,7 @@ public final class GuestSuspendHandler {
 
     private static final Logger log = LoggerFactory.getLogger(GuestSuspendHandler.class);
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
-    private static final Executor DELAYED_EXECUTOR =
+    private static final Executor STATUS_CHECK_EXECUTOR =
             CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS);
 
     private final ReplicaId replicaId;
@@ -56,7 +56,7 @@ public final class GuestSuspendHandler {
                 client.execute("system_wakeup", COMMAND_TIMEOUT)
                         .handleAsync(
                                 (_, _) -> client.execute("query-status", COMMAND_TIMEOUT),
-                                DELAYED_EXECUTOR)
+                                STATUS_CHECK_EXECUTOR)
                         .thenCompose(reply -> reply)
                         .whenComplete((reply, _) -> {
                             var status = reply == null ? "" : reply.path("status").asText();

@@ -27,7 +27,7 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
     }
 
     /** Returns a copy with the current mounts, without rereading /etc/fstab. */
-    public Mounts refresh() {
+    public Mounts withCurrentMounts() {
         return new Mounts(expected, parseMountPoints(readLines(PROC_MOUNTS)));
     }
 

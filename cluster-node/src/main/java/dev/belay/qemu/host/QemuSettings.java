@@ -84,7 +84,7 @@ public record QemuSettings(
         return accel.startsWith("kvm");
     }
 
-    public UefiFiles uefi() {
+    public UefiFiles uefiFiles() {
         return new UefiFiles(qemuBinary);
     }
 

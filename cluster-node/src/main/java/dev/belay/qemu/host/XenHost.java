@@ -55,11 +55,11 @@ public final class XenHost {
         var output =
                 Tool.run(COMMAND_TIMEOUT, List.of("xl", "list", "-v", Integer.toString(domainId)))
                         .output();
-        var reason = SHUTDOWN_REASON.matcher(output);
-        if (!reason.find()) {
+        var matcher = SHUTDOWN_REASON.matcher(output);
+        if (!matcher.find()) {
             return output.contains("does not exist") ? GuestState.DESTROYED : GuestState.RUNNING;
         }
-        return switch (reason.group(1)) {
+        return switch (matcher.group(1)) {
             case "0" -> GuestState.POWERED_OFF;
             case "1" -> GuestState.REBOOTED;
             default -> GuestState.CRASHED;

@@ -24,7 +24,7 @@ public final class BlockMap {
      * Returns the number of bytes by which {@link Range#fileEnd} may exceed the file's length.
      * Beyond that, the file counts as truncated.
      */
-    public static long truncationTolerance(String format) {
+    public static long truncationToleranceBytes(String format) {
         return switch (format) {
             case "vmdk", "vpc", "vdi" -> 0;
             // QEMU rounds the size up to whole sectors.

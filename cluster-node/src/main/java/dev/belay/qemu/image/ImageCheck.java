@@ -125,7 +125,7 @@ public final class ImageCheck {
      * Returns a problem if the image or a file in its backing chain is truncated. If Belay creates
      * the disk from the image, a file that is locked for writing is a problem too.
      */
-    public Optional<String> newDiskProblem(DiskSpec disk, String path) {
+    public Optional<String> problemForNewDisk(DiskSpec disk, String path) {
         var file = path;
         var format = disk.format();
         for (int depth = 0; depth < MAX_BACKING_FILES && file.startsWith("/"); depth++) {

@@ -133,8 +133,8 @@ public final class ImageSourceInspector {
      * VM's disk. Importing the raw disk would then copy the other VM's data.
      */
     private static NavigableMap<Long, Long> validateAndMeasureFiles(
-            Path file, JsonNode info, boolean hasParent) throws IOException {
-        if (hasParent
+            Path file, JsonNode info, boolean hasParentImage) throws IOException {
+        if (hasParentImage
                 || info.has("backing-filename")
                 || info.at("/format-specific/data").has("data-file")) {
             throw unusableFileError(
@@ -239,7 +239,7 @@ public final class ImageSourceInspector {
                                                     .headMap(range.start(), true)
                                                     .lastEntry()
                                                     .getValue();
-                            if (missingBytes > BlockMap.truncationTolerance(source.format())) {
+                            if (missingBytes > BlockMap.truncationToleranceBytes(source.format())) {
                                 throw unusableFileError(
                                         source.file(),
                                         "is truncated: at least %d bytes are missing. Download or copy it again.",

@@ -35,7 +35,7 @@ public final class ImageTruncationCheck {
      * The exit statuses of {@code qemu-img check} if no data is missing: 0 (consistent) and 3 (only
      * leaked clusters).
      */
-    private static final Set<Integer> COMPLETE_EXIT_STATUSES = Set.of(0, 3);
+    private static final Set<Integer> PASSING_EXIT_STATUSES = Set.of(0, 3);
 
     private static final Set<String> CHECKED_FORMATS = Set.of("raw", "qcow2");
     private static final int QCOW2_HEADER_BYTES = 104;
@@ -65,7 +65,7 @@ public final class ImageTruncationCheck {
                 format,
                 command -> {
                     var result = command.run(QUICK_CHECK_TIMEOUT);
-                    return result.status() < 0 || isComplete(result);
+                    return result.status() < 0 || hasPassed(result);
                 });
     }
 
@@ -93,14 +93,14 @@ public final class ImageTruncationCheck {
 
     /** Like {@link #findProblem}, but lets {@code qemu-img check} run to completion. */
     Optional<String> findProblemWithoutTimeout(Path image, String format) {
-        return findProblem(image, format, command -> isComplete(command.toTool().run()));
+        return findProblem(image, format, command -> hasPassed(command.toTool().run()));
     }
 
     /**
      * Throws if the disk's image is truncated, so that a new guest never starts with a partial
      * disk.
      */
-    public void requireComplete(DiskSpec disk) {
+    public void requireNotTruncated(DiskSpec disk) {
         disk.path()
                 .flatMap(image -> findProblemWithoutTimeout(Path.of(image), disk.format()))
                 .ifPresent(reason -> {
@@ -123,8 +123,8 @@ public final class ImageTruncationCheck {
         return QemuImgCommand.of(settings, "check", "-q", "-f", "qcow2", image.toString());
     }
 
-    private static boolean isComplete(Tool.Result result) {
-        return COMPLETE_EXIT_STATUSES.contains(result.status())
+    private static boolean hasPassed(Tool.Result result) {
+        return PASSING_EXIT_STATUSES.contains(result.status())
                 || QemuImgCommand.isLockFailure(result);
     }
 

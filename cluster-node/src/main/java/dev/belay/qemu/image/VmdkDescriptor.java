@@ -108,9 +108,9 @@ public final class VmdkDescriptor {
      * parent is recorded.
      */
     public Optional<String> parentPath() {
-        var hint = setting("parentfilenamehint");
-        var charset = isUtf8(hint) ? UTF_8 : Charset.forName(encoding(), UTF_8);
-        return Optional.of(decode(hint, charset)).filter(name -> !name.isEmpty());
+        var undecodedPath = setting("parentfilenamehint");
+        var charset = isUtf8(undecodedPath) ? UTF_8 : Charset.forName(encoding(), UTF_8);
+        return Optional.of(decode(undecodedPath, charset)).filter(name -> !name.isEmpty());
     }
 
     /**

@@ -16,7 +16,7 @@ final class AdoptionRules {
             Set.of(
                     "emulator controller graphics sound audio video redirfilter watchdog memballoon rng panic iommu hub"
                             .split(" "));
-    private static final Set<String> ALLOWED_CHAR_DEVICE_TYPES =
+    private static final Set<String> PORTABLE_CHAR_DEVICE_TYPES =
             Set.of("pty null file unix vc spicevmc spiceport qemu-vdagent".split(" "));
 
     private final XmlElement domain;
@@ -92,7 +92,7 @@ final class AdoptionRules {
                             "A passed-through input device ties the VM to this server. Remove it.");
             case "serial", "parallel", "console", "channel", "redirdev" ->
                     addObstacleIf(
-                            !ALLOWED_CHAR_DEVICE_TYPES.contains(type),
+                            !PORTABLE_CHAR_DEVICE_TYPES.contains(type),
                             "A <%s> device of type %s cannot fail over. Remove it, or change its type to pty."
                                     .formatted(device.name(), type));
             default ->
@@ -157,9 +157,9 @@ final class AdoptionRules {
                 label + " has several queues. Remove the queues setting.");
     }
 
-    private void addObstacleIf(boolean condition, String reason) {
+    private void addObstacleIf(boolean condition, String message) {
         if (condition) {
-            obstacles.add(reason);
+            obstacles.add(message);
         }
     }
 }

@@ -44,12 +44,12 @@ public final class DomainCheck {
         var adopted = spec.adopted().get();
         var virsh = Virsh.local();
         var problems = new ArrayList<String>();
-        var storedXml = virsh.storedXml(adopted.domain());
-        var statusXml = virsh.statusXml(adopted.domain());
+        var storedXml = virsh.storedXml(adopted.domainName());
+        var statusXml = virsh.statusXml(adopted.domainName());
         if (!storedXml.isEmpty() && !storedXml.contains(adopted.uuid())) {
             problems.add(
                     "libvirt has another VM named '%s' on this server. Rename one with virsh domrename."
-                            .formatted(adopted.domain()));
+                            .formatted(adopted.domainName()));
         } else if (!statusXml.isEmpty() && !statusXml.contains("<belay:start ")) {
             problems.add(RUNNING_OUTSIDE_BELAY);
         }
@@ -70,7 +70,7 @@ public final class DomainCheck {
         if (statusXml.contains("<domstatus state='paused' reason='user'")) {
             return Optional.of(
                     "the VM was paused in libvirt. Resume it on its server: virsh resume "
-                            + Tool.shellQuote(adopted.domain()));
+                            + Tool.shellQuote(adopted.domainName()));
         }
 
         return Stream.of(statusXml)

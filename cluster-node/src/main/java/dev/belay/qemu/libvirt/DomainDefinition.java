@@ -82,7 +82,7 @@ public final class DomainDefinition {
                         .contains(domain.attribute("cpu", "mode"));
         return VmSpec.of(vm, (int) Math.ceilDiv(parseNumber(domain.text("memory")), 1024))
                 .withCpus((int) parseNumber(domain.text("vcpu")))
-                .withBoot(
+                .withKernelBoot(
                         nonBlank(domain.text("os/kernel"))
                                 .map(kernel ->
                                         new KernelBoot(
@@ -267,7 +267,7 @@ public final class DomainDefinition {
 
     static void setSource(XmlElement disk, String type, Path path) {
         disk.setAttribute("type", type)
-                .remove("source", "backingStore")
+                .removeAll("source", "backingStore")
                 .addChild("source")
                 .setAttribute(type.equals("file") ? "file" : "dev", path.toString());
     }

@@ -41,7 +41,7 @@ public final class DomainReconciler {
     private final Predicate<VmName> isRunningLocally;
     private final TrialStart.TpmLauncher tpmLauncher;
     private final Map<String, Attempt> lastAttempts = new HashMap<>();
-    private TimeMark nextPoll = TimeMark.now();
+    private TimeMark nextLibvirtCheck = TimeMark.now();
     private Optional<String> libvirtError = Optional.empty();
 
     /**
@@ -68,7 +68,7 @@ public final class DomainReconciler {
         if (uuids.isEmpty() || !Virsh.isInstalled()) {
             return;
         }
-        pollLibvirt();
+        checkLibvirtIfDue();
         for (var uuid : uuids) {
             var lastAttempt = lastAttempts.get(uuid);
             if (lastAttempt == null
@@ -80,10 +80,10 @@ public final class DomainReconciler {
         }
     }
 
-    private void pollLibvirt() {
-        if (nextPoll.hasPassed()) {
+    private void checkLibvirtIfDue() {
+        if (nextLibvirtCheck.hasPassed()) {
             libvirtError = captureError(() -> Virsh.local().requireSupportedVersion(false));
-            nextPoll = TimeMark.after(RETRY_INTERVAL);
+            nextLibvirtCheck = TimeMark.after(RETRY_INTERVAL);
         }
     }
 
@@ -97,7 +97,7 @@ public final class DomainReconciler {
                 adopted,
                 libvirtError,
                 new LibvirtHook(virsh).isInstalled(),
-                virsh.storedXml(adopted.domain()).isEmpty(),
+                virsh.storedXml(adopted.domainName()).isEmpty(),
                 DomainClaim.read(adopted.uuid()));
     }
 
@@ -108,7 +108,7 @@ public final class DomainReconciler {
             var problem =
                     spec == null
                             ? libvirtError.or(() -> captureError(domain::abandon))
-                            : captureError(() -> prepare(domain, spec));
+                            : captureError(() -> claimDefineAndTest(domain, spec));
             int consecutiveFailures =
                     lastAttempts.containsKey(uuid)
                             ? lastAttempts.get(uuid).consecutiveFailures()
@@ -138,7 +138,7 @@ public final class DomainReconciler {
         }
     }
 
-    private void prepare(LockedDomain domain, VmSpec spec) throws IOException {
+    private void claimDefineAndTest(LockedDomain domain, VmSpec spec) throws IOException {
         // Claim the domain even if this server cannot run the VM. Otherwise libvirt could start the
         // VM from an old definition.
         domain.claim(spec, true);

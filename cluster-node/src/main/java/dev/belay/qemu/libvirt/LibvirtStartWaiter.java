@@ -34,14 +34,14 @@ final class LibvirtStartWaiter {
                         .name("virsh-create")
                         .start(() -> result.complete(startCall.get()));
         long maxAllocated = 0;
-        var lastGrowth = TimeMark.now();
+        var lastGrowthAt = TimeMark.now();
         try {
             while (!thread.join(POLL_INTERVAL)) {
                 long currentAllocated = allocatedMemory.getAsLong();
                 if (currentAllocated > maxAllocated) {
                     maxAllocated = currentAllocated;
-                    lastGrowth = TimeMark.now();
-                } else if (lastGrowth.isOlderThan(stallTimeout)) {
+                    lastGrowthAt = TimeMark.now();
+                } else if (lastGrowthAt.isOlderThan(stallTimeout)) {
                     thread.interrupt();
                 }
             }

@@ -77,7 +77,7 @@ public final class LockedDomain implements AutoCloseable {
             new DomainClaim(
                             uuid,
                             spec.name().value(),
-                            spec.adopted().orElseThrow().domain(),
+                            spec.adopted().orElseThrow().domainName(),
                             isAdopted ? "none" : "",
                             "")
                     .write();
@@ -97,7 +97,7 @@ public final class LockedDomain implements AutoCloseable {
         claim(spec, true);
         var adoptedDomain = spec.adopted().orElseThrow();
         var hash = Sha256.hex(adoptedDomain.definition());
-        var storedXml = virsh.storedXml(adoptedDomain.domain());
+        var storedXml = virsh.storedXml(adoptedDomain.domainName());
         if (storedXml.isEmpty()
                 || DomainClaim.read(uuid)
                         .filter(claim ->
@@ -116,14 +116,14 @@ public final class LockedDomain implements AutoCloseable {
 
     public void redefine(VmSpec spec) throws IOException {
         var adoptedDomain = spec.adopted().orElseThrow();
-        saveDefinition("replaced", virsh.storedXml(adoptedDomain.domain()));
+        saveDefinition("replaced", virsh.storedXml(adoptedDomain.domainName()));
         virsh.define(adoptedDomain.definition());
         new DomainClaim(
                         uuid,
                         spec.name().value(),
-                        adoptedDomain.domain(),
+                        adoptedDomain.domainName(),
                         Sha256.hex(adoptedDomain.definition()),
-                        Sha256.hex(virsh.storedXml(adoptedDomain.domain())))
+                        Sha256.hex(virsh.storedXml(adoptedDomain.domainName())))
                 .write();
     }
 
@@ -133,7 +133,7 @@ public final class LockedDomain implements AutoCloseable {
      */
     public void createPaused(VmSpec spec, StartDefinition definition, StartDirectory directory)
             throws IOException {
-        var name = spec.adopted().orElseThrow().domain();
+        var name = spec.adopted().orElseThrow().domainName();
         // libvirt may not have noticed yet that the VM's previous process was killed.
         virsh.destroyIfStartedByBelay(name, uuid);
         virsh.createPaused(name, definition.toXml(), directory);

@@ -29,7 +29,7 @@ public final class StartDefinition {
         this.spec = spec;
         this.directory = directory;
         domain = XmlElement.parse(spec.adopted().orElseThrow().definition());
-        domain.remove("metadata/belay:start")
+        domain.removeAll("metadata/belay:start")
                 .getOrAddChild("metadata")
                 .addChild("belay:start")
                 .setAttribute("xmlns:belay", "urn:belay:vm")
@@ -39,10 +39,10 @@ public final class StartDefinition {
     /**
      * Adapts the domain for QEMU.
      *
-     * @param arguments additional QEMU arguments, which must create one block node per disk: {@code
+     * @param extraQemuArguments additional QEMU arguments, which must create one block node per disk: {@code
      *     vd0}, {@code vd1} and so on
      */
-    public StartDefinition forQemu(List<String> taps, List<String> arguments) {
+    public StartDefinition forQemu(List<String> taps, List<String> extraQemuArguments) {
         domain.setAttribute("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");
         // Only Belay may decide to start a guest again.
         domain.getOrAddChild("on_poweroff").setText("destroy");
@@ -57,11 +57,11 @@ public final class StartDefinition {
         Stream.concat(
                         domain.findAll("devices/controller/driver").stream(),
                         domain.findAll("devices/disk/driver").stream())
-                .forEach(driver -> driver.removeAttributes("iothread").remove("iothreads"));
+                .forEach(driver -> driver.removeAttributes("iothread").removeAll("iothreads"));
         var nics = domain.findAll("devices/interface");
         for (int i = 0; i < nics.size(); i++) {
             var nic =
-                    nics.get(i).setAttribute("type", "ethernet").remove("source", "target", "vlan");
+                    nics.get(i).setAttribute("type", "ethernet").removeAll("source", "target", "vlan");
             nic.addChild("target").setAttribute("dev", taps.get(i)).setAttribute("managed", "no");
             if (nic.attribute("model", "type").startsWith("virtio")) {
                 nic.getOrAddChild("driver").setAttribute("name", "qemu");
@@ -69,7 +69,7 @@ public final class StartDefinition {
         }
         domain.findAll("devices/tpm")
                 .forEach(tpm ->
-                        tpm.remove("backend")
+                        tpm.removeAll("backend")
                                 .addChild("backend")
                                 .setAttribute("type", "external")
                                 .addChild("source")
@@ -86,24 +86,24 @@ public final class StartDefinition {
                                 // lack its replacement.
                                 "-qmp",
                                 "chardev:qmp0"),
-                        arguments.stream())
+                        extraQemuArguments.stream())
                 .forEach(arg -> commandLine.addChild("qemu:arg").setAttribute("value", arg));
         return this;
     }
 
     private void adaptDisk(XmlElement disk, int index) {
         var alias = "ua-vblk" + index;
-        var overrides =
+        var frontend =
                 domain.getOrAddChild("qemu:override")
                         .addChild("qemu:device")
                         .setAttribute("alias", alias)
                         .addChild("qemu:frontend");
-        addOverride(overrides, "drive", "vd" + index);
+        addOverride(frontend, "drive", "vd" + index);
         if (disk.attribute("target", "bus").equals("scsi") && !disk.has("serial")) {
             // The disk's name in the guest depends on the device ID, which libvirt derives from the
             // alias. The alias changes below, so set the original ID explicitly.
             addOverride(
-                    overrides,
+                    frontend,
                     "device_id",
                     "drive-"
                             + (disk.has("alias")
@@ -117,7 +117,7 @@ public final class StartDefinition {
         var driver =
                 disk.getOrAddChild("driver")
                         .removeAttributes("io", "copy_on_read", "detect_zeroes", "discard_no_unref")
-                        .remove("metadata_cache");
+                        .removeAll("metadata_cache");
         // Avoid cache modes that need direct I/O. libvirt sees only a placeholder file for the
         // disk, and that file is on tmpfs, which does not support direct I/O.
         driver.setAttribute("type", "raw")
@@ -140,23 +140,23 @@ public final class StartDefinition {
     }
 
     /** Adapts the domain for Xen, with a block device for each disk. */
-    public StartDefinition forXen(List<String> vifs, List<Path> devices) {
+    public StartDefinition forXen(List<String> vifs, List<Path> blockDevices) {
         // Disable automatic restarts. Xen would create a new domain, whose NIC would bypass Belay's
         // packet filter.
         Stream.of("on_poweroff", "on_reboot", "on_crash")
                 .forEach(event -> domain.getOrAddChild(event).setText("preserve"));
         var disks = DomainDefinition.diskElements(domain);
         for (int i = 0; i < disks.size(); i++) {
-            DomainDefinition.setSource(disks.get(i), "block", devices.get(i));
+            DomainDefinition.setSource(disks.get(i), "block", blockDevices.get(i));
             disks.get(i)
-                    .remove("driver")
+                    .removeAll("driver")
                     .addChild("driver")
                     .setAttribute("name", "phy")
                     .setAttribute("type", "raw");
         }
         var nics = domain.findAll("devices/interface");
         for (int i = 0; i < nics.size(); i++) {
-            var nic = nics.get(i).setAttribute("type", "bridge").remove("source", "target");
+            var nic = nics.get(i).setAttribute("type", "bridge").removeAll("source", "target");
             nic.addChild("source").setAttribute("bridge", spec.nics().get(i).bridge());
             nic.addChild("target").setAttribute("dev", vifs.get(i));
         }
@@ -185,7 +185,7 @@ public final class StartDefinition {
     }
 
     StartDefinition withoutElements(String... paths) {
-        domain.remove(paths);
+        domain.removeAll(paths);
         return this;
     }
 

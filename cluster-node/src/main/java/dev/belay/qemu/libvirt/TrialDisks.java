@@ -25,7 +25,7 @@ final class TrialDisks implements Closeable {
     private final ServerSocket nbdSocket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
 
     TrialDisks() throws IOException {
-        Thread.ofVirtual().name("trial-nbd").start(this::serve);
+        Thread.ofVirtual().name("trial-nbd").start(this::serveHandshake);
     }
 
     /**
@@ -54,7 +54,7 @@ final class TrialDisks implements Closeable {
     }
 
     /** Serves only a minimal NBD handshake, which is enough because no device uses the export. */
-    private void serve() {
+    private void serveHandshake() {
         var handshake =
                 ByteBuffer.allocate(HANDSHAKE_BYTES)
                         .put("NBDMAGICIHAVEOPT".getBytes(US_ASCII))

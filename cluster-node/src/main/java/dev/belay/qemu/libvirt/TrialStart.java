@@ -143,7 +143,7 @@ public final class TrialStart {
             boolean interrupted = Thread.interrupted();
             directory.remove();
             Taps.delete(taps);
-            Virsh.local().destroyIfStartedByBelay(adoptedDomain.domain(), adoptedDomain.uuid());
+            Virsh.local().destroyIfStartedByBelay(adoptedDomain.domainName(), adoptedDomain.uuid());
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }

@@ -52,8 +52,8 @@ public record Virsh(AdoptedDomain.Driver driver) {
         return requireSupportedVersion(query("version", "--daemon"), needsTpm);
     }
 
-    static String requireSupportedVersion(String output, boolean needsTpm) {
-        var daemonVersion = DAEMON_VERSION.matcher(output);
+    static String requireSupportedVersion(String versionOutput, boolean needsTpm) {
+        var daemonVersion = DAEMON_VERSION.matcher(versionOutput);
         if (!daemonVersion.find()
                 || Integer.parseInt(daemonVersion.group(1)) < MIN_LIBVIRT_VERSION) {
             throw new HypervisorException(
@@ -61,7 +61,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
                             .formatted(MIN_LIBVIRT_VERSION),
                     true);
         }
-        var qemuVersion = HYPERVISOR_VERSION.matcher(output);
+        var qemuVersion = HYPERVISOR_VERSION.matcher(versionOutput);
         if (needsTpm
                 && (!qemuVersion.find()
                         || Integer.parseInt(qemuVersion.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {

@@ -106,7 +106,7 @@ record XmlElement(Element element) {
         return findAll(name).stream().findFirst().orElseGet(() -> addChild(name));
     }
 
-    XmlElement remove(String... paths) {
+    XmlElement removeAll(String... paths) {
         for (var path : paths) {
             findAll(path)
                     .forEach(match -> match.element.getParentNode().removeChild(match.element));

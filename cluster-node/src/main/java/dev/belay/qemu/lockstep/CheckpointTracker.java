@@ -22,9 +22,9 @@ public final class CheckpointTracker {
     /** Allows for checkpoints that are occasionally late on a busy machine. */
     private static final long OVERDUE_MARGIN_NANOS = 500_000_000;
 
-    private record Checkpoint(long stopNanos, long resumeNanos, boolean causedByDivergence) {
+    private record Checkpoint(long stoppedAtNanos, long resumedAtNanos, boolean causedByDivergence) {
         private long pauseNanos() {
-            return resumeNanos - stopNanos;
+            return resumedAtNanos - stoppedAtNanos;
         }
     }
 
@@ -38,8 +38,8 @@ public final class CheckpointTracker {
     /** The start of the checkpoint in progress, or -1 while the guest runs. */
     private long currentStopNanos = -1;
 
-    private boolean isNextForced;
-    private boolean isCurrentDivergent;
+    private boolean isNextStopForced;
+    private boolean isStoppedForDivergence;
     private long checkpointCount;
     private long divergenceCount;
     private long totalPausedNanos;
@@ -51,12 +51,12 @@ public final class CheckpointTracker {
     /** Records a new delay. Setting the delay makes QEMU take a checkpoint immediately. */
     synchronized void onDelayChanged(Duration delay) {
         delayNanos = delay.toNanos();
-        isNextForced = true;
+        isNextStopForced = true;
     }
 
     /** Marks the next checkpoint as forced by Belay, so that it does not count as a divergence. */
     synchronized void onCheckpointForced() {
-        isNextForced = true;
+        isNextStopForced = true;
     }
 
     /** Records the delay that QEMU already uses, without expecting a checkpoint. */
@@ -74,23 +74,23 @@ public final class CheckpointTracker {
                 && nowNanos - lastEventNanos > delayNanos + OVERDUE_MARGIN_NANOS;
     }
 
-    public synchronized void onEvent(String eventName, long nowNanos) {
+    public synchronized void onQmpEvent(String eventName, long nowNanos) {
         lastEventNanos = nowNanos;
         if (eventName.equals("STOP")) {
-            isCurrentDivergent =
+            isStoppedForDivergence =
                     lastStopNanos >= 0
                             && nowNanos - lastStopNanos < minPeriodicIntervalNanos()
-                            && !isNextForced;
-            isNextForced = false;
+                            && !isNextStopForced;
+            isNextStopForced = false;
             currentStopNanos = nowNanos;
             lastStopNanos = nowNanos;
         } else if (eventName.equals("RESUME") && currentStopNanos >= 0) {
-            history.addLast(new Checkpoint(currentStopNanos, nowNanos, isCurrentDivergent));
+            history.addLast(new Checkpoint(currentStopNanos, nowNanos, isStoppedForDivergence));
             if (history.size() > HISTORY_SIZE) {
                 history.removeFirst();
             }
             checkpointCount++;
-            divergenceCount += isCurrentDivergent ? 1 : 0;
+            divergenceCount += isStoppedForDivergence ? 1 : 0;
             totalPausedNanos += nowNanos - currentStopNanos;
             currentStopNanos = -1;
         }
@@ -119,7 +119,7 @@ public final class CheckpointTracker {
     synchronized CheckpointDelayPolicy.Sample sampleSince(long sinceNanos) {
         var checkpoints =
                 history.stream()
-                        .filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos)
+                        .filter(checkpoint -> checkpoint.resumedAtNanos() > sinceNanos)
                         .toList();
         return new CheckpointDelayPolicy.Sample(
                 checkpoints.size(),
@@ -135,7 +135,7 @@ public final class CheckpointTracker {
 
     synchronized long maxPauseMillisSince(long sinceNanos) {
         return history.stream()
-                        .filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos)
+                        .filter(checkpoint -> checkpoint.resumedAtNanos() > sinceNanos)
                         .mapToLong(Checkpoint::pauseNanos)
                         .max()
                         .orElse(0)

@@ -40,7 +40,7 @@ public final class ColoNicFilters {
      * <p>The new filters are inserted before the existing filter. Outgoing packets traverse the
      * list backward. They pass the existing filter first, and are compared afterward.
      */
-    private final Map<Integer, String> nextFilterIdByNic = new HashMap<>();
+    private final Map<Integer, String> existingFilterIdByNic = new HashMap<>();
 
     public ColoNicFilters(PairQmp qmp, PairAddress peerAddress, int nicCount, ReplicaFiles files) {
         this.qmp = qmp;
@@ -71,9 +71,9 @@ public final class ColoNicFilters {
     public void prepare() {
         for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
             if (qmp.hasObject(PairQemuArguments.rewriterId(nicIndex))) {
-                nextFilterIdByNic.put(nicIndex, PairQemuArguments.rewriterId(nicIndex));
+                existingFilterIdByNic.put(nicIndex, PairQemuArguments.rewriterId(nicIndex));
             } else if (qmp.hasObject(Ipv6HoldFilter.filterId(nicIndex))) {
-                nextFilterIdByNic.put(nicIndex, Ipv6HoldFilter.filterId(nicIndex));
+                existingFilterIdByNic.put(nicIndex, Ipv6HoldFilter.filterId(nicIndex));
             }
         }
         runForEachNic(nicIndex ->
@@ -179,10 +179,10 @@ public final class ColoNicFilters {
                         .put("queue", queue)
                         .put(chardevProperty, chardevPrefix + nicIndex)
                         .put("vnet_hdr_support", true);
-        if (nextFilterIdByNic.containsKey(nicIndex)) {
+        if (existingFilterIdByNic.containsKey(nicIndex)) {
             arguments
                     .put("insert", "before")
-                    .put("position", "id=" + nextFilterIdByNic.get(nicIndex));
+                    .put("position", "id=" + existingFilterIdByNic.get(nicIndex));
         }
         return objectAddCommand(type, idPrefix + nicIndex, arguments);
     }

@@ -126,22 +126,22 @@ public final class DirtyTrackingWorkaround {
     }
 
     /** Runs all commands, even if some fail, and returns the reply to the last command. */
-    private String runMonitorCommands(String... lines) {
+    private String runMonitorCommands(String... commands) {
         var replies =
                 qmp
                         .runAll(
-                                Stream.of(lines)
-                                        .map(line ->
+                                Stream.of(commands)
+                                        .map(command ->
                                                 new Command(
                                                         "human-monitor-command",
                                                         QmpClient.arguments()
-                                                                .put("command-line", line))))
+                                                                .put("command-line", command))))
                         .stream()
                         .map(JsonNode::asText)
                         .toList();
-        for (int i = 0; i < lines.length; i++) {
-            if (lines[i].startsWith("o") && !replies.get(i).isBlank()) {
-                log.warn("QEMU rejected '{}': {}", lines[i], replies.get(i));
+        for (int i = 0; i < commands.length; i++) {
+            if (commands[i].startsWith("o") && !replies.get(i).isBlank()) {
+                log.warn("QEMU rejected '{}': {}", commands[i], replies.get(i));
             }
         }
         return replies.getLast();

@@ -79,7 +79,7 @@ final class HeldFrames {
     private final long sessionId;
 
     private long lastFrameNumber;
-    private long lastTicketedNumber;
+    private long lastTicketNumber;
     private long queuedBytes;
 
     /** The length of QEMU's own header, which depends on the guest's driver; -1 until probed. */
@@ -122,7 +122,7 @@ final class HeldFrames {
                 qemuHeaderBytes = strippedBytes;
                 // Earlier tickets had the wrong header length and were lost, so a new ticket is
                 // needed.
-                lastTicketedNumber = 0;
+                lastTicketNumber = 0;
             }
         } else if (mustHold(frame)
                 && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_QUEUED_BYTES) {
@@ -164,12 +164,12 @@ final class HeldFrames {
     }
 
     boolean needsTicket() {
-        return qemuHeaderBytes >= 0 && !queue.isEmpty() && lastTicketedNumber < lastFrameNumber;
+        return qemuHeaderBytes >= 0 && !queue.isEmpty() && lastTicketNumber < lastFrameNumber;
     }
 
     /** Returns a ticket for all frames so far. Call only if {@link #needsTicket}. */
     ByteBuffer createTicket() {
-        lastTicketedNumber = lastFrameNumber;
+        lastTicketNumber = lastFrameNumber;
         return allocateMessage(qemuHeaderBytes, TICKET_HEADER.length + 2 * Long.BYTES)
                 .put(TICKET_HEADER)
                 .putLong(sessionId)
@@ -181,9 +181,9 @@ final class HeldFrames {
      * Removes and returns the frames up to this number. Each frame is marked by setting the
      * multicast bit of its source MAC address, so that the packet filter lets it pass.
      */
-    List<ByteBuffer> releaseUpTo(long maxNumber) {
+    List<ByteBuffer> releaseUpTo(long maxFrameNumber) {
         var messages = new ArrayList<ByteBuffer>();
-        while (qemuHeaderBytes >= 0 && !queue.isEmpty() && queue.getFirst().number() <= maxNumber) {
+        while (qemuHeaderBytes >= 0 && !queue.isEmpty() && queue.getFirst().number() <= maxFrameNumber) {
             var packet = queue.removeFirst().packet();
             queuedBytes -= packet.limit() + FRAME_OVERHEAD_BYTES;
             int length = packet.limit() - SOCKET_HEADER_BYTES;

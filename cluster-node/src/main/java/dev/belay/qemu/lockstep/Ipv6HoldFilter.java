@@ -99,8 +99,8 @@ public final class Ipv6HoldFilter {
                 nicIndex -> packetFilter.setIpv6Rule(replica.taps().get(nicIndex), Ipv6Rule.PASS));
         relays.values().forEach(FrameRelay::finish);
         relays.clear();
-        var filters = nicIndexes.stream().map(Ipv6HoldFilter::filterId).toList();
-        qmp.removeObjects(filters);
-        qmp.removeChardevs(filters);
+        var filterIds = nicIndexes.stream().map(Ipv6HoldFilter::filterId).toList();
+        qmp.removeObjects(filterIds);
+        qmp.removeChardevs(filterIds);
     }
 }

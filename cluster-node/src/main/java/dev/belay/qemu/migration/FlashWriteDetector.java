@@ -38,7 +38,7 @@ final class FlashWriteDetector {
     /** Throws if the flash was written. Call this once the guest is paused for the switchover. */
     void throwIfWritten() {
         if (flashNode
-                .filter(flash -> qmp.dirtyBytes(flash).getOrDefault(BITMAP, 0L) > 0)
+                .filter(flash -> qmp.dirtyBytesByBitmap(flash).getOrDefault(BITMAP, 0L) > 0)
                 .isPresent()) {
             throw new HypervisorException(
                     "the firmware wrote a UEFI variable during the memory copy, which is normal while the guest is booting",

@@ -54,7 +54,7 @@ public final class MemoryCopy {
                                 "uri",
                                 PairQemuArguments.migrationUri(
                                         peerAddress.host(), peerAddress.migrationPort())));
-        var passes = 1;
+        var passCount = 1;
         while (true) {
             checkAborted.run();
             var migration = qmp.run("query-migrate");
@@ -74,12 +74,12 @@ public final class MemoryCopy {
                     ram.path("normal-bytes").asLong()
                             + ram.path("duplicate").asLong() * ram.path("page-size").asLong(),
                     ram.path("remaining").asLong());
-            var reportedPasses = ram.path("dirty-sync-count").asInt();
-            if (reportedPasses > passes) {
-                passes = reportedPasses;
+            var reportedPassCount = ram.path("dirty-sync-count").asInt();
+            if (reportedPassCount > passCount) {
+                passCount = reportedPassCount;
                 qmp.run(
                         "migrate-set-parameters",
-                        QmpClient.arguments().put("downtime-limit", downtimeLimitMillis(passes)));
+                        QmpClient.arguments().put("downtime-limit", downtimeLimitMillis(passCount)));
             }
             Await.sleepMillis(4);
         }
@@ -89,11 +89,11 @@ public final class MemoryCopy {
      * Returns the longest allowed switchover pause. The limit grows with each pass over the guest's
      * memory, so that the copy finishes even for a write-heavy guest.
      */
-    static int downtimeLimitMillis(int passes) {
+    static int downtimeLimitMillis(int passCount) {
         return (int)
                 Math.min(
                         MAX_DOWNTIME_MILLIS,
-                        MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passes));
+                        MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passCount));
     }
 
     /**

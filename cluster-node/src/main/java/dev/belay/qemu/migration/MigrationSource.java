@@ -25,7 +25,7 @@ import java.util.List;
  */
 public final class MigrationSource {
     /** The indexes of the disks that are not shared with the target. */
-    private final List<Integer> disksToCopy;
+    private final List<Integer> diskIndexesToCopy;
 
     /**
      * Keeps the migration from completing while the coordinator node is unreachable. That node
@@ -64,7 +64,7 @@ public final class MigrationSource {
         var targetEpoch = state.peer().epoch();
         // In the BORROWING stage, the guest already accesses the target's disks over the network,
         // so there is nothing to copy.
-        disksToCopy =
+        diskIndexesToCopy =
                 state.stage() == PairState.Stage.BORROWING
                         ? List.of()
                         : DiskFiles.indexesCopiedOnMigration(manifest.spec());
@@ -74,10 +74,10 @@ public final class MigrationSource {
                         manifest,
                         qmp,
                         targetEpoch,
-                        disksToCopy,
+                        diskIndexesToCopy,
                         diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, targetEpoch),
                         (diskIndex, node) ->
-                                PairQemuArguments.mirrorNode(
+                                PairQemuArguments.mirrorDiskNode(
                                         node,
                                         manifest,
                                         diskIndex,
@@ -87,7 +87,7 @@ public final class MigrationSource {
 
     public List<Timing> run() {
         var timer = new LapTimer();
-        if (!disksToCopy.isEmpty()) {
+        if (!diskIndexesToCopy.isEmpty()) {
             var progress = progressBetween(0, 50);
             diskSync.start(state.secondaryAddress(), progress, throwIfAborted);
             timer.lap(diskSync.awaitReady(progress, throwIfAborted));
@@ -101,7 +101,7 @@ public final class MigrationSource {
         var memoryCopy = new MemoryCopy(qmp, state.secondaryAddress(), "auto-converge");
         memoryCopy.copyUntilSwitchover(
                 QmpClient.arguments(),
-                disksToCopy.isEmpty() ? progressBetween(0, 100) : progressBetween(50, 100),
+                diskIndexesToCopy.isEmpty() ? progressBetween(0, 100) : progressBetween(50, 100),
                 this::throwIfAbortedOrDiskSyncFailed);
         timer.lap("copied the memory");
         flashWriteDetector.throwIfWritten();

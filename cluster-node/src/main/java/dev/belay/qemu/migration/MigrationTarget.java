@@ -63,9 +63,9 @@ public final class MigrationTarget {
      * Resumes the guest after the cluster has committed the migration. This method can be retried
      * after a failure.
      *
-     * @param unblockOutput unblocks the guest's network output
+     * @param unblockNetworkOutput unblocks the guest's network output
      */
-    public List<Timing> resumeGuest(Await.Step unblockOutput) throws IOException {
+    public List<Timing> resumeGuest(Await.Step unblockNetworkOutput) throws IOException {
         var timer = new LapTimer();
         if (!hasReceivedGuest()) {
             throw new HypervisorException(
@@ -81,7 +81,7 @@ public final class MigrationTarget {
         timer.lap("opened the shared disks");
         new DiskFiles(settings).markInUse(replica.replicaId());
         replica.attachTapsToBridges();
-        unblockOutput.run();
+        unblockNetworkOutput.run();
         if (replica.spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromTarget();
         }
@@ -108,32 +108,32 @@ public final class MigrationTarget {
         var spec = replica.spec();
         var epoch = replica.replicaId().epoch();
         var blockNodeNames = qmp.blockNodes().keySet();
-        var placeholderDisks =
+        var placeholderIndexes =
                 DiskFiles.indexesOpenedAfterMigration(spec).stream()
                         .filter(diskIndex ->
                                 blockNodeNames.contains(
                                         PairQemuArguments.placeholderNodeName(diskIndex, epoch)))
                         .toList();
-        if (placeholderDisks.isEmpty()) {
+        if (placeholderIndexes.isEmpty()) {
             return;
         }
         var storage = new StorageDaemon(settings, replica.storageQmp());
-        var unopenedDisks =
-                placeholderDisks.stream()
+        var unopenedIndexes =
+                placeholderIndexes.stream()
                         .filter(diskIndex ->
                                 !blockNodeNames.contains(
-                                        QemuCommand.localCopyName(diskIndex, epoch)))
+                                        QemuCommand.localCopyNodeName(diskIndex, epoch)))
                         .toList();
         storage.exportWhenUnlocked(
                 replica.replicaId(),
                 spec,
                 new DiskFiles(settings),
-                unopenedDisks,
+                unopenedIndexes,
                 DISK_LOCK_TIMEOUT,
                 () -> {});
-        storage.handOverToQemu(replica.replicaId(), spec, unopenedDisks);
-        for (var diskIndex : placeholderDisks) {
-            var localNode = QemuCommand.localCopyName(diskIndex, epoch);
+        storage.handOverFastPathDisks(replica.replicaId(), spec, unopenedIndexes);
+        for (var diskIndex : placeholderIndexes) {
+            var localNode = QemuCommand.localCopyNodeName(diskIndex, epoch);
             if (!blockNodeNames.contains(localNode)) {
                 qmp.run(
                         "blockdev-add",

@@ -31,7 +31,7 @@ public final class ChecksumExchangeFile implements AutoCloseable {
     static final int CHECKSUMS_OFFSET = HEADER_BLOCKS * BLOCK_BYTES;
 
     private final FileChannel file;
-    private long queueHeartbeats;
+    private long queuedStatusCount;
 
     private ChecksumExchangeFile(FileChannel file) {
         this.file = file;
@@ -75,12 +75,12 @@ public final class ChecksumExchangeFile implements AutoCloseable {
      * primary stops waiting.
      */
     public void writeQueuedStatus(long diskSize) throws IOException {
-        queueHeartbeats++;
+        queuedStatusCount++;
         writeHeader(0, diskSize, 0, 0, true);
     }
 
     public void writeResponse(long requestId, DiskChecksums checksums) throws IOException {
-        write(checksums.bytes(), CHECKSUMS_OFFSET);
+        write(checksums.concatenatedHashes(), CHECKSUMS_OFFSET);
         // Write the header last, so that the primary never reads incomplete checksums.
         writeHeader(requestId, checksums.diskSize(), 0, 0, false);
     }
@@ -96,7 +96,7 @@ public final class ChecksumExchangeFile implements AutoCloseable {
                         .putLong(doneBytes)
                         .putLong(totalBytes)
                         .putLong(1)
-                        .putLong(DiskChecksums.activityCount() + queueHeartbeats)
+                        .putLong(DiskChecksums.activityCount() + queuedStatusCount)
                         .putLong(isQueued ? 1 : 0)
                         .flip(),
                 BLOCK_BYTES);

@@ -65,7 +65,7 @@ public final class DiskComparison {
      * If it is false, a full sync is needed.
      */
     boolean tryCompare(
-            PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+            PairAddress peerAddress, SyncProgressTracker progress, Runnable throwIfAborted) {
         try {
             if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
                 return false;
@@ -81,16 +81,16 @@ public final class DiskComparison {
             // The comparison counts as the first 50% of the progress, and copying the differences
             // as the rest.
             checksumClient
-                    .findDifferences(progress, 50, checkAborted)
+                    .findDifferences(progress, 50, throwIfAborted)
                     .forEach((diskIndex, chunks) ->
-                            markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
+                            markDirty(diskIndex, localNodeName(diskIndex), chunks, throwIfAborted));
             log.info(
                     "{} has compared its disks with those on {}",
                     manifest.replicaId(),
                     peerAddress.host());
             return true;
         } catch (IOException | RuntimeException e) {
-            checkAborted.run();
+            throwIfAborted.run();
             log.warn(
                     "{}: disk comparison failed; falling back to a full sync",
                     manifest.replicaId(),
@@ -111,14 +111,14 @@ public final class DiskComparison {
     }
 
     private String localNodeName(int diskIndex) {
-        return QemuCommand.localCopyName(diskIndex, manifest.replicaId().epoch());
+        return QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch());
     }
 
     /**
      * Marks chunks in a block node's {@link PairQemuArguments#diffBitmapName} bitmap. QMP cannot
      * set bits directly, so this method writes to a null disk and merges that disk's bitmap.
      */
-    public void markDirty(int diskIndex, String blockNode, ChunkSet chunks, Runnable checkAborted) {
+    public void markDirty(int diskIndex, String blockNode, ChunkSet chunks, Runnable throwIfAborted) {
         var scratchNode = PairQemuArguments.scratchNodeName(diskIndex, peerEpoch);
         qmp.run(
                 "blockdev-add",
@@ -131,7 +131,7 @@ public final class DiskComparison {
             long expectedBytes = 0;
             for (var range : chunks.coveringRanges(MAX_RANGES)) {
                 for (long offset = 0; offset < range.length(); offset += MAX_WRITE_BYTES) {
-                    checkAborted.run();
+                    throwIfAborted.run();
                     writeZeroes(
                             scratchNode,
                             range.from() + offset,
@@ -141,7 +141,7 @@ public final class DiskComparison {
             }
             // QMP does not report whether these writes succeeded. Check that they set the expected
             // bits.
-            long markedBytes = qmp.dirtyBytes(scratchNode).getOrDefault(bitmapName, 0L);
+            long markedBytes = qmp.dirtyBytesByBitmap(scratchNode).getOrDefault(bitmapName, 0L);
             if (markedBytes < expectedBytes) {
                 throw new HypervisorException(
                         "QEMU marked only %d of %d bytes as dirty"

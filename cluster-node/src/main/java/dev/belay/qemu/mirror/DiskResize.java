@@ -31,14 +31,14 @@ public final class DiskResize {
     private final Replica replica;
     private final PairQmp qmp;
     private final StorageDaemon daemon;
-    private final DiskFiles files;
+    private final DiskFiles diskFiles;
 
     public DiskResize(QemuSettings settings, Replica replica) {
         this.settings = settings;
         this.replica = replica;
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.daemon = new StorageDaemon(settings, replica.storageQmp());
-        this.files = new DiskFiles(settings);
+        this.diskFiles = new DiskFiles(settings);
     }
 
     public void growTo(List<DiskSpec> desiredDisks) throws IOException {
@@ -68,14 +68,14 @@ public final class DiskResize {
     private void grow(VmSpec spec, int diskIndex) {
         var replicaId = replica.replicaId();
         var disk = spec.disks().get(diskIndex);
-        var regularNode = QemuCommand.localCopyName(diskIndex, replicaId.epoch());
+        var regularNode = QemuCommand.localCopyNodeName(diskIndex, replicaId.epoch());
         var temporaryNode = "resize" + diskIndex + "." + replicaId.epoch();
         int port = replica.manifest().nbdPort();
         if (isBackedBy(diskIndex, regularNode)
                 && qmp.sizeInBytes(regularNode) < disk.sizeMiB() * QemuImg.MIB) {
             removeTemporaryNode(temporaryNode);
             daemon.addUnlockedExport(
-                    temporaryNode, disk, files.file(spec.name(), disk, replicaId.epoch()));
+                    temporaryNode, disk, diskFiles.file(spec.name(), disk, replicaId.epoch()));
             qmp.run(
                     "blockdev-add",
                     QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
@@ -87,7 +87,7 @@ public final class DiskResize {
                     QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
                     List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
             daemon.exportWhenUnlocked(
-                    replicaId, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
+                    replicaId, spec, diskFiles, List.of(diskIndex), settings.timeout(), () -> {});
             qmp.run(
                     "blockdev-add",
                     QemuCommand.localCopyNode(settings, replicaId.epoch(), spec, diskIndex, port));

@@ -77,7 +77,7 @@ public final class DiskSyncJobs {
      * The disks whose changed blocks are being copied. A missing resync job for such a disk is an
      * error.
      */
-    private List<Integer> resyncingDisks = List.of();
+    private List<Integer> resyncingIndexes = List.of();
 
     /**
      * Creates an instance without starting any job.
@@ -109,7 +109,7 @@ public final class DiskSyncJobs {
      * @param peerAddress the location of the peer's disks, and the epoch of their contents if known
      */
     public void start(
-            PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+            PairAddress peerAddress, SyncProgressTracker progress, Runnable throwIfAborted) {
         PeerReachability.requireReachable(peerAddress);
         // A partial resync needs QEMU 10.1. The resync job copies a block to the peer before the
         // guest overwrites that block (copy-before-write). If that copy fails, earlier versions
@@ -124,7 +124,7 @@ public final class DiskSyncJobs {
                         .baseEpoch()
                         .filter(baseEpoch ->
                                 canResyncPartially
-                                        && existsOnAllDisks(
+                                        && allDisksHaveBitmap(
                                                 PairQemuArguments.missedWritesBitmapName(
                                                         baseEpoch)))
                         .filter(baseEpoch ->
@@ -135,12 +135,12 @@ public final class DiskSyncJobs {
         long totalBytesToRead = localNodeNames().mapToLong(this::bytesToRead).sum();
         if (BulkQueue.isLarge(totalBytesToRead, BulkQueue.Urgency.RESYNC)) {
             new PeerChecksumClient(settings, manifest, peerAddress)
-                    .awaitPeerTransferSlot(progress, checkAborted);
-            progress.awaitLocalTransferSlot(checkAborted);
+                    .awaitPeerTransferSlot(progress, throwIfAborted);
+            progress.awaitLocalTransferSlot(throwIfAborted);
             PeerReachability.requireReachable(peerAddress);
         }
         if (resyncBitmap.isEmpty() && canResyncPartially) {
-            wereDisksCompared = comparison.tryCompare(peerAddress, progress, checkAborted);
+            wereDisksCompared = comparison.tryCompare(peerAddress, progress, throwIfAborted);
             resyncBitmap =
                     wereDisksCompared
                             ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
@@ -148,11 +148,11 @@ public final class DiskSyncJobs {
             // Check the peer again, because the comparison may have taken a long time.
             PeerReachability.requireReachable(peerAddress);
         }
-        localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmaps(localNode)));
+        localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmapNames(localNode)));
         // Always copy the tiny internal disks (UEFI flash and TPM state) in full. Their bitmaps may
         // have missed a write: QEMU does not retry a failed write to the UEFI flash, and the TPM's
         // disk is written even while the guest is paused.
-        resyncingDisks =
+        resyncingIndexes =
                 diskIndexes.stream()
                         .filter(diskIndex ->
                                 resyncBitmap.isPresent()
@@ -162,7 +162,7 @@ public final class DiskSyncJobs {
                                                 .isFirmwareStorage())
                         .toList();
         for (var diskIndex : diskIndexes) {
-            checkAborted.run();
+            throwIfAborted.run();
             if (peerAddress.purpose() != PairPurpose.MIGRATION) {
                 qmp.run(
                         "blockdev-add",
@@ -185,7 +185,7 @@ public final class DiskSyncJobs {
             var disk = manifest.spec().disks().get(diskIndex);
             // Record the allocation only for a mirrored disk, because offsets in an ephemeral
             // disk's file do not correspond to disk offsets.
-            if (!resyncingDisks.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
+            if (!resyncingIndexes.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
                 allocationByDisk.put(
                         diskIndex,
                         DiskAllocation.scan(
@@ -194,29 +194,29 @@ public final class DiskSyncJobs {
                                                 manifest.spec().name(),
                                                 disk,
                                                 manifest.replicaId().epoch()),
-                                checkAborted));
+                                throwIfAborted));
             }
             startMirrorJob(diskIndex);
             resyncBitmap
-                    .filter(_ -> resyncingDisks.contains(diskIndex))
+                    .filter(_ -> resyncingIndexes.contains(diskIndex))
                     .ifPresent(bitmap -> startResyncJob(diskIndex, bitmap));
         }
     }
 
     private long bytesToRead(String localNode) {
         return resyncBitmap
-                .map(bitmap -> qmp.dirtyBytes(localNode).getOrDefault(bitmap, 0L))
+                .map(bitmap -> qmp.dirtyBytesByBitmap(localNode).getOrDefault(bitmap, 0L))
                 .orElseGet(() -> qmp.sizeInBytes(localNode));
     }
 
     private Stream<String> localNodeNames() {
         return diskIndexes.stream()
                 .map(diskIndex ->
-                        QemuCommand.localCopyName(diskIndex, manifest.replicaId().epoch()));
+                        QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch()));
     }
 
-    private boolean existsOnAllDisks(String bitmap) {
-        return localNodeNames().allMatch(localNode -> qmp.bitmaps(localNode).contains(bitmap));
+    private boolean allDisksHaveBitmap(String bitmap) {
+        return localNodeNames().allMatch(localNode -> qmp.bitmapNames(localNode).contains(bitmap));
     }
 
     /**
@@ -228,10 +228,10 @@ public final class DiskSyncJobs {
         qmp.run(
                 "blockdev-mirror",
                 QmpClient.arguments()
-                        .put("job-id", PairQemuArguments.mirrorJobId(diskIndex, peerEpoch))
+                        .put("job-id", PairQemuArguments.copyJobId(diskIndex, peerEpoch))
                         .put("device", QemuCommand.topNodeName(diskIndex))
                         .put("target", targetNodeName.apply(diskIndex))
-                        .put("sync", resyncingDisks.contains(diskIndex) ? "none" : "full")
+                        .put("sync", resyncingIndexes.contains(diskIndex) ? "none" : "full")
                         .put("copy-mode", "write-blocking")
                         .put("on-source-error", "stop")
                         .put("on-target-error", "stop")
@@ -255,7 +255,7 @@ public final class DiskSyncJobs {
                         .put("job-id", PairQemuArguments.resyncJobId(diskIndex, peerEpoch))
                         .put(
                                 "device",
-                                QemuCommand.localCopyName(diskIndex, manifest.replicaId().epoch()))
+                                QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch()))
                         .put("target", PairQemuArguments.resyncNodeName(diskIndex, peerEpoch))
                         .put("sync", "bitmap")
                         .put("bitmap", bitmap)
@@ -276,12 +276,12 @@ public final class DiskSyncJobs {
      *
      * @return a user-facing summary of the work done
      */
-    public String awaitReady(SyncProgressTracker progress, Runnable checkAborted) {
+    public String awaitReady(SyncProgressTracker progress, Runnable throwIfAborted) {
         progress.reportPercent(0);
         progress.resetStallTimer();
-        var probe = new PeerProbe(() -> targetNodeFactory.create(diskIndexes.getFirst(), "probe"));
+        var peerProbe = new PeerProbe(() -> targetNodeFactory.create(diskIndexes.getFirst(), "probe"));
         while (true) {
-            checkAborted.run();
+            throwIfAborted.run();
             var status = checkStatus();
             if (status.ready) {
                 finishResyncJobs();
@@ -292,7 +292,7 @@ public final class DiskSyncJobs {
             }
             progress.reportPercent(
                     wereDisksCompared ? 50 + status.percent() / 2 : status.percent());
-            if (status.isScanningForHoles && probe.pollForResponse()) {
+            if (status.isScanningForHoles && peerProbe.pollForResponse()) {
                 progress.resetStallTimer();
             }
             progress.recordProgress(
@@ -340,9 +340,9 @@ public final class DiskSyncJobs {
         for (var diskIndex : diskIndexes) {
             var mirrorJob =
                     requireActive(
-                            jobs.get(PairQemuArguments.mirrorJobId(diskIndex, peerEpoch)),
+                            jobs.get(PairQemuArguments.copyJobId(diskIndex, peerEpoch)),
                             diskIndex);
-            boolean isResyncing = resyncingDisks.contains(diskIndex);
+            boolean isResyncing = resyncingIndexes.contains(diskIndex);
             var job =
                     isResyncing
                             ? requireNoError(
@@ -371,11 +371,11 @@ public final class DiskSyncJobs {
     }
 
     private void finishResyncJobs() {
-        var resyncedDisks = resyncingDisks;
-        if (resyncedDisks.isEmpty()) {
+        var resyncedIndexes = resyncingIndexes;
+        if (resyncedIndexes.isEmpty()) {
             return;
         }
-        for (var diskIndex : resyncedDisks) {
+        for (var diskIndex : resyncedIndexes) {
             if (!new CopyBeforeWriteProbe(
                             qmp, PairQemuArguments.copyBeforeWriteNodeName(diskIndex, peerEpoch))
                     .isSnapshotIntact()) {
@@ -390,14 +390,14 @@ public final class DiskSyncJobs {
                         JOB_END_TIMEOUT,
                         () -> {
                             var jobs = qmp.blockJobs();
-                            return resyncedDisks.stream()
+                            return resyncedIndexes.stream()
                                     .allMatch(diskIndex -> isResyncConcluded(jobs, diskIndex));
                         });
         if (!ended) {
-            throw syncFailure(resyncedDisks.getFirst(), "timed out waiting for the job to finish");
+            throw syncFailure(resyncedIndexes.getFirst(), "timed out waiting for the job to finish");
         }
-        resyncingDisks = List.of();
-        for (var diskIndex : resyncedDisks) {
+        resyncingIndexes = List.of();
+        for (var diskIndex : resyncedIndexes) {
             qmp.run("job-dismiss", resyncJobArguments(diskIndex));
             qmp.deleteBlockNodes(List.of(PairQemuArguments.resyncNodeName(diskIndex, peerEpoch)));
         }
@@ -500,12 +500,12 @@ public final class DiskSyncJobs {
                                 QmpClient.arguments()
                                         .put(
                                                 jobIdKey,
-                                                PairQemuArguments.mirrorJobId(
+                                                PairQemuArguments.copyJobId(
                                                         diskIndex, peerEpoch))));
     }
 
     private @Nullable JsonNode findMirrorJob(Map<String, JsonNode> jobs, int diskIndex) {
-        return jobs.get(PairQemuArguments.mirrorJobId(diskIndex, peerEpoch));
+        return jobs.get(PairQemuArguments.copyJobId(diskIndex, peerEpoch));
     }
 
     private static boolean hasEnded(@Nullable JsonNode job) {

@@ -38,7 +38,7 @@ public final class MirrorMonitor {
 
     private final PairAddress mirrorAddress;
     private final Duration timeout;
-    private final LongPredicate hasQuorumContactSince;
+    private final LongPredicate hadQuorumContactSince;
     private final int probeTimeoutMillis;
 
     private final int maxFailures;
@@ -47,18 +47,18 @@ public final class MirrorMonitor {
      * Creates a monitor.
      *
      * @param timeout how long the daemon may be unresponsive
-     * @param hasQuorumContactSince takes a {@code System.nanoTime} value
-     * @param isOnlyCopy whether the mirror holds the guest's only valid disks
+     * @param hadQuorumContactSince takes a {@code System.nanoTime} value
+     * @param mirrorHoldsOnlyValidCopy whether the mirror holds the guest's only valid disks
      */
     public MirrorMonitor(
             PairAddress mirrorAddress,
             Duration timeout,
-            LongPredicate hasQuorumContactSince,
-            boolean isOnlyCopy) {
+            LongPredicate hadQuorumContactSince,
+            boolean mirrorHoldsOnlyValidCopy) {
         this.mirrorAddress = mirrorAddress;
         this.timeout = timeout;
-        this.hasQuorumContactSince = hasQuorumContactSince;
-        this.maxFailures = isOnlyCopy ? MAX_FAILURES_FOR_ONLY_COPY : MAX_FAILURES;
+        this.hadQuorumContactSince = hadQuorumContactSince;
+        this.maxFailures = mirrorHoldsOnlyValidCopy ? MAX_FAILURES_FOR_ONLY_COPY : MAX_FAILURES;
         this.probeTimeoutMillis = (int) Math.max(1, timeout.dividedBy(MAX_FAILURES).toMillis());
     }
 
@@ -80,7 +80,7 @@ public final class MirrorMonitor {
                 if (ConnectErrors.isRefused(e)) {
                     lossReason = Optional.of("its storage daemon is refusing connections");
                 } else if (consecutiveFailures >= maxFailures
-                        && hasQuorumContactSince.test(firstFailureNanos)) {
+                        && hadQuorumContactSince.test(firstFailureNanos)) {
                     lossReason =
                             Optional.of(
                                     "its storage daemon has not responded for %d ms (%s)"

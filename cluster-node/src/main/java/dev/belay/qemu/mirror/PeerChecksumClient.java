@@ -49,16 +49,16 @@ public final class PeerChecksumClient {
      * Waits while the sync is queued behind other syncs on the peer. Gives up waiting if the peer
      * stops updating its queue status.
      */
-    void awaitPeerTransferSlot(SyncProgressTracker progress, Runnable checkAborted) {
+    void awaitPeerTransferSlot(SyncProgressTracker progress, Runnable throwIfAborted) {
         if (diskIndexes.isEmpty()) {
             return;
         }
         try (var exchangeFile = openExchangeFile(diskIndexes.getFirst())) {
             progress.resetStallTimer();
             for (var header = readHeader(exchangeFile);
-                    header.isQueued() && progress.isAdvancing(header.activityCounter());
+                    header.isQueued() && progress.recordAndCheckProgress(header.activityCounter());
                     header = readHeader(exchangeFile)) {
-                checkAborted.run();
+                throwIfAborted.run();
                 progress.reportQueuedBehind("earlier syncs to the other server");
                 Await.sleepMillis(QUEUE_POLL_MILLIS);
             }
@@ -99,14 +99,14 @@ public final class PeerChecksumClient {
      * @param endPercent the progress percentage to report on completion
      */
     public Map<Integer, ChunkSet> findDifferences(
-            SyncProgressTracker progress, int endPercent, Runnable checkAborted)
+            SyncProgressTracker progress, int endPercent, Runnable throwIfAborted)
             throws IOException {
         var chunksByDisk = new TreeMap<Integer, ChunkSet>();
         for (var diskIndex : diskIndexes) {
             progress.resetStallTimer();
             DiskChecksums.ProgressListener progressListener =
                     (done, total) -> {
-                        checkAborted.run();
+                        throwIfAborted.run();
                         double disksDone = chunksByDisk.size() + (double) done / Math.max(1, total);
                         progress.reportPercent((int) (endPercent * disksDone / diskIndexes.size()));
                         progress.recordProgress(DiskChecksums.activityCount(), done, total - done);
@@ -115,11 +115,11 @@ public final class PeerChecksumClient {
                             DiskChecksums.of(
                                     localDiskFile(diskIndex), requestId, progressListener);
                     var exchangeFile = openExchangeFile(diskIndex)) {
-                awaitResponse(exchangeFile, progress, checkAborted);
+                awaitResponse(exchangeFile, progress, throwIfAborted);
                 chunksByDisk.put(
                         diskIndex,
                         localChecksums.differingChunks((offset, length) -> {
-                            checkAborted.run();
+                            throwIfAborted.run();
                             return exchangeFile.read(
                                     (long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
                         }));
@@ -132,13 +132,13 @@ public final class PeerChecksumClient {
     }
 
     private void awaitResponse(
-            NbdClient exchangeFile, SyncProgressTracker progress, Runnable checkAborted)
+            NbdClient exchangeFile, SyncProgressTracker progress, Runnable throwIfAborted)
             throws IOException {
         progress.resetStallTimer();
         for (var header = readHeader(exchangeFile);
                 header.requestId() != requestId;
                 header = readHeader(exchangeFile)) {
-            checkAborted.run();
+            throwIfAborted.run();
             progress.recordProgress(
                     header.activityCounter() + header.doneBytes(),
                     header.doneBytes(),

@@ -28,7 +28,7 @@ public final class ForwardRules {
             Pattern.compile("^(counter packets \\d+ bytes \\d+ )?(drop|reject\\b.*)$");
 
     private final Set<String> bridges;
-    private final Map<String, List<String>> chains = new HashMap<>();
+    private final Map<String, List<String>> rulesByChain = new HashMap<>();
 
     private ForwardRules(Set<String> bridges) {
         this.bridges = bridges;
@@ -61,14 +61,14 @@ public final class ForwardRules {
             } else if (chainMatcher.find()) {
                 chain = chainMatcher.group(1);
             } else {
-                tableRules.chains.computeIfAbsent(chain, _ -> new ArrayList<>()).add(line.strip());
+                tableRules.rulesByChain.computeIfAbsent(chain, _ -> new ArrayList<>()).add(line.strip());
             }
         }
         return blockingTables;
     }
 
     private boolean blocksVmTraffic() {
-        return chains.entrySet().stream()
+        return rulesByChain.entrySet().stream()
                 .filter(chain -> chain.getValue().stream().anyMatch(ForwardRules::isForwardHook))
                 .map(Map.Entry::getKey)
                 .anyMatch(this::blocksVmTraffic);
@@ -94,7 +94,7 @@ public final class ForwardRules {
         while (!pendingChains.isEmpty()) {
             var chain = pendingChains.removeLast();
             if (visitedChains.add(chain)) {
-                for (var rule : chains.getOrDefault(chain, List.of())) {
+                for (var rule : rulesByChain.getOrDefault(chain, List.of())) {
                     rules.add(rule);
                     JUMP_TARGET
                             .matcher(rule)

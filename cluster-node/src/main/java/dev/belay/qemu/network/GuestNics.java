@@ -63,7 +63,7 @@ public final class GuestNics {
         }
         try {
             if (nic.vlan().isPresent() && !VlanPort.isIntact(tap)) {
-                VlanPort.configure(tap, nic);
+                VlanPort.recreateDevices(tap, nic);
             }
             if (!Taps.isAttached(VlanPort.portOf(tap, nic), bridge)) {
                 attach(tap, nic);

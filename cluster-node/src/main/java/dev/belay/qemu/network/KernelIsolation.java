@@ -48,7 +48,7 @@ public final class KernelIsolation implements NetworkIsolation {
     }
 
     @Override
-    public CompletionStage<Optional<String>> checkPrerequisites() {
+    public CompletionStage<Optional<String>> findMissingPrerequisite() {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {

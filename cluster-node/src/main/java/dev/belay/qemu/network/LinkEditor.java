@@ -59,8 +59,8 @@ public final class LinkEditor implements AutoCloseable {
     }
 
     /** Opens an editor that waits up to the given timeout for each change. */
-    public static LinkEditor open(Duration timeout) throws IOException {
-        return new LinkEditor(Netlink.open(Netlink.Subsystem.ROUTE, timeout));
+    public static LinkEditor open(Duration timeoutPerChange) throws IOException {
+        return new LinkEditor(Netlink.open(Netlink.Subsystem.ROUTE, timeoutPerChange));
     }
 
     public int changeCount() {
@@ -77,9 +77,9 @@ public final class LinkEditor implements AutoCloseable {
         var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
         putAttribute(message, IFLA_ADDRESS, mac);
         putAttribute(message, IFLA_MTU, mtu);
-        int infoStart = beginNested(message, IFLA_LINKINFO);
+        int infoStart = beginNestedAttribute(message, IFLA_LINKINFO);
         putAttribute(message, IFLA_INFO_KIND, "bridge");
-        int dataStart = beginNested(message, IFLA_INFO_DATA);
+        int dataStart = beginNestedAttribute(message, IFLA_INFO_DATA);
         putAttribute(message, IFLA_BR_MCAST_SNOOPING, (byte) 0);
         endAttribute(message, dataStart);
         endAttribute(message, infoStart);
@@ -91,30 +91,30 @@ public final class LinkEditor implements AutoCloseable {
      * Creates a VXLAN tunnel that is down and is not bound to an underlying device. If a packet is
      * too large for the route, the kernel notifies the sender or fragments the packet.
      *
-     * @param id the 24-bit VXLAN ID, which must match at both ends
-     * @param port the UDP port
+     * @param vxlanId the 24-bit VXLAN ID, which must match at both ends
+     * @param udpPort the UDP port
      */
     public void createTunnel(
             String name,
             byte[] mac,
             int mtu,
-            int id,
+            int vxlanId,
             InetAddress local,
             InetAddress remote,
-            int port)
+            int udpPort)
             throws IOException {
         boolean ipv4 = local.getAddress().length == 4;
         var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
         putAttribute(message, IFLA_ADDRESS, mac);
         putAttribute(message, IFLA_MTU, mtu);
-        int infoStart = beginNested(message, IFLA_LINKINFO);
+        int infoStart = beginNestedAttribute(message, IFLA_LINKINFO);
         putAttribute(message, IFLA_INFO_KIND, "vxlan");
-        int dataStart = beginNested(message, IFLA_INFO_DATA);
-        putAttribute(message, IFLA_VXLAN_ID, id);
+        int dataStart = beginNestedAttribute(message, IFLA_INFO_DATA);
+        putAttribute(message, IFLA_VXLAN_ID, vxlanId);
         putAttribute(message, ipv4 ? IFLA_VXLAN_LOCAL : IFLA_VXLAN_LOCAL6, local.getAddress());
         putAttribute(message, ipv4 ? IFLA_VXLAN_GROUP : IFLA_VXLAN_GROUP6, remote.getAddress());
         putAttribute(message, IFLA_VXLAN_LEARNING, (byte) 0);
-        putAttribute(message, IFLA_VXLAN_PORT, new byte[] {(byte) (port >> 8), (byte) port});
+        putAttribute(message, IFLA_VXLAN_PORT, new byte[] {(byte) (udpPort >> 8), (byte) udpPort});
         endAttribute(message, dataStart);
         endAttribute(message, infoStart);
         apply(message, "create tunnel " + name);
@@ -123,8 +123,8 @@ public final class LinkEditor implements AutoCloseable {
 
     private void disableLinkLocalAddress(String name) throws IOException {
         var message = linkMessage(RTM_SETLINK, 0, 0, name, false);
-        int familiesStart = beginNested(message, IFLA_AF_SPEC);
-        int familyStart = beginNested(message, AF_INET6);
+        int familiesStart = beginNestedAttribute(message, IFLA_AF_SPEC);
+        int familyStart = beginNestedAttribute(message, AF_INET6);
         putAttribute(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
         endAttribute(message, familyStart);
         endAttribute(message, familiesStart);
@@ -144,15 +144,15 @@ public final class LinkEditor implements AutoCloseable {
      * Makes the bridge forward all multicast to the given port. This is needed when the guests
      * behind the port joined their multicast groups on a different bridge.
      */
-    public void forwardAllMulticast(String name) throws IOException {
-        var message = linkMessage(RTM_NEWLINK, 0, 0, name, false);
-        int infoStart = beginNested(message, IFLA_LINKINFO);
+    public void forwardAllMulticast(String portName) throws IOException {
+        var message = linkMessage(RTM_NEWLINK, 0, 0, portName, false);
+        int infoStart = beginNestedAttribute(message, IFLA_LINKINFO);
         putAttribute(message, IFLA_INFO_SLAVE_KIND, "bridge");
-        int dataStart = beginNested(message, IFLA_INFO_SLAVE_DATA);
+        int dataStart = beginNestedAttribute(message, IFLA_INFO_SLAVE_DATA);
         putAttribute(message, IFLA_BRPORT_MULTICAST_ROUTER, MDB_RTR_TYPE_PERM);
         endAttribute(message, dataStart);
         endAttribute(message, infoStart);
-        apply(message, "make " + name + " a multicast router port");
+        apply(message, "make " + portName + " a multicast router port");
     }
 
     public void bringUp(String name) throws IOException {
@@ -210,7 +210,7 @@ public final class LinkEditor implements AutoCloseable {
         return netlink.awaitAck(sequenceNumber, sequenceNumber);
     }
 
-    private static int beginNested(ByteBuffer message, int type) {
+    private static int beginNestedAttribute(ByteBuffer message, int type) {
         var start = message.position();
         message.putShort((short) 0).putShort((short) (type | NLA_F_NESTED));
         return start;

@@ -48,7 +48,7 @@ public final class LinkTable {
     private static final int IFLA_BR_VLAN_FILTERING = 7;
     private static final int NLA_F_NESTED = 0x8000;
 
-    private final Map<Integer, Link> links = new HashMap<>();
+    private final Map<Integer, Link> linksByIndex = new HashMap<>();
 
     /**
      * Returns the devices in the calling thread's network namespace.
@@ -79,7 +79,7 @@ public final class LinkTable {
     }
 
     List<Link> links() {
-        return links.values().stream().sorted(Comparator.comparingInt(Link::index)).toList();
+        return linksByIndex.values().stream().sorted(Comparator.comparingInt(Link::index)).toList();
     }
 
     /**
@@ -115,10 +115,10 @@ public final class LinkTable {
         }
         var index = message.getInt(4);
         if (type == RTM_DELLINK) {
-            links.remove(index);
+            linksByIndex.remove(index);
         } else {
             boolean hasCarrier = (message.getInt(8) & IFF_LOWER_UP) != 0;
-            links.put(
+            linksByIndex.put(
                     index,
                     parseLink(
                             index,

@@ -316,7 +316,7 @@ public final class PacketFilter {
     }
 
     /** Opens the taps until the deadline, and returns once the kernel has applied the change. */
-    public void openAndWait(Collection<String> taps, long deadline) {
+    public void allowOutputAndWait(Collection<String> taps, long deadline) {
         if (taps.isEmpty()) {
             return;
         }
@@ -327,7 +327,7 @@ public final class PacketFilter {
     }
 
     /** Opens the taps until the deadline, without waiting for the kernel. */
-    public void openAsync(Collection<String> taps, long deadline) {
+    public void allowOutputAsync(Collection<String> taps, long deadline) {
         if (taps.isEmpty()) {
             return;
         }

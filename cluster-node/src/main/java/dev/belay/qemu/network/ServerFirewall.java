@@ -42,7 +42,7 @@ public final class ServerFirewall {
      */
     static Optional<String> findProblem(Set<String> bridges) {
         return filtersBridgedTraffic()
-                ? INSTANCE.blockingTables(bridges).stream()
+                ? INSTANCE.tablesDroppingTraffic(bridges).stream()
                         .findFirst()
                         .map(table ->
                                 "its server's firewall drops traffic between the VM and its clients (table %s). For the fix, run belay doctor on that server"
@@ -68,7 +68,7 @@ public final class ServerFirewall {
      * Returns the nftables tables that drop traffic on the bridges. The result is empty if the
      * rules cannot be read.
      */
-    private synchronized List<String> blockingTables(Set<String> bridges) {
+    private synchronized List<String> tablesDroppingTraffic(Set<String> bridges) {
         long startNanos = System.nanoTime();
         if (startNanos - nextRefreshNanos >= 0) {
             var result = listRuleset();

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
  * node, because several nodes may share a kernel in tests.
  */
 public record TapNames(String nodeHash) {
-    private static final String PREFIX = "bly";
+    private static final String BELAY_PREFIX = "bly";
 
     public static TapNames of(QemuSettings settings) {
         return of(settings.serverName(), settings.runDir());
@@ -27,11 +27,11 @@ public record TapNames(String nodeHash) {
 
     /** Returns whether any Belay node created the network device. */
     public static boolean isOwnedByBelay(String device) {
-        return device.startsWith(PREFIX);
+        return device.startsWith(BELAY_PREFIX);
     }
 
     public String prefix() {
-        return PREFIX + nodeHash;
+        return BELAY_PREFIX + nodeHash;
     }
 
     public String filterTableName() {

@@ -26,7 +26,7 @@ import java.util.Optional;
 public final class VlanPort {
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
     private static final Path INTERFACES_DIR = Path.of("/sys/class/net");
-    private static final Path VLAN_DEVICES = Path.of("/proc/net/vlan/config");
+    private static final Path VLAN_CONFIG_FILE = Path.of("/proc/net/vlan/config");
 
     /** The private bridge has no default VLAN, so it passes no frames to the server itself. */
     private static final String BRIDGE_OPTIONS =
@@ -70,7 +70,7 @@ public final class VlanPort {
     /**
      * Deletes and recreates the NIC's VLAN devices. Does not attach them to the server's bridge.
      */
-    public static void configure(String tap, NicSpec nic) {
+    public static void recreateDevices(String tap, NicSpec nic) {
         Taps.delete(devicesOf(tap));
         if (nic.vlan().isEmpty()) {
             return;
@@ -148,7 +148,7 @@ public final class VlanPort {
                     "This server's kernel has no VLAN filtering for bridges (CONFIG_BRIDGE_VLAN_FILTERING). Use a distribution kernel, or remove vlan from the VM's NICs.");
         }
         var ports = INTERFACES_DIR.resolve(nic.bridge()).resolve("brif");
-        return readLines(VLAN_DEVICES).stream()
+        return readLines(VLAN_CONFIG_FILE).stream()
                 .map(line -> List.of(line.split(" *\\| *", -1)))
                 .filter(row -> row.size() == 3 && row.get(1).equals(nic.vlan().get().toString()))
                 .filter(row -> Files.exists(ports.resolve(row.get(2).strip())))

@@ -77,10 +77,10 @@ public final class ChecksumProvider {
             }
             if (BulkQueue.isLarge(totalBytes, BulkQueue.Urgency.RESYNC)) {
                 var queueTicket = SyncTicket.of(INCOMING_SYNCS, spec, purpose);
-                startOfferingChecksums(
+                startOffer(
                         settings, replica, exporterQmp, hasData, Optional.of(queueTicket));
             } else if (hasData) {
-                startOfferingChecksums(settings, replica, exporterQmp, true, Optional.empty());
+                startOffer(settings, replica, exporterQmp, true, Optional.empty());
             }
         } catch (IOException | RuntimeException e) {
             log.warn(
@@ -100,7 +100,7 @@ public final class ChecksumProvider {
             member.onSyncCompleted();
         }
         var diskIndexes = replica.spec().mirroredDiskIndexes();
-        var firstExchangePath = replica.files().checksumFile(diskIndexes.getFirst());
+        var firstExchangePath = replica.files().checksumExchangeFile(diskIndexes.getFirst());
         if (!Await.until(
                 settings.timeout(),
                 () ->
@@ -122,7 +122,7 @@ public final class ChecksumProvider {
                             PairQemuArguments.checksumExportName(diskIndex),
                             List.of(PairQemuArguments.checksumExportName(diskIndex)));
         }
-        startOfferingChecksums(
+        startOffer(
                 settings,
                 replica,
                 new PairQmp(replica.replicaId(), () -> exporterQmp),
@@ -136,7 +136,7 @@ public final class ChecksumProvider {
                 .file(spec.name(), spec.disks().get(diskIndex), replica.replicaId().epoch());
     }
 
-    private static void startOfferingChecksums(
+    private static void startOffer(
             QemuSettings settings,
             Replica replica,
             PairQmp exporterQmp,
@@ -147,7 +147,7 @@ public final class ChecksumProvider {
         try {
             for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
                 var diskFile = diskFile(settings, replica, diskIndex);
-                var exchangePath = replica.files().checksumFile(diskIndex);
+                var exchangePath = replica.files().checksumExchangeFile(diskIndex);
                 // The primary compares checksums only if this size matches its own disk's size.
                 // Zero disables the comparison.
                 long size = allowComparison ? Files.size(diskFile) : 0;
@@ -278,7 +278,7 @@ public final class ChecksumProvider {
     /** Ends the offer. Call this once the disks are synced or no more requests can arrive. */
     static void stopOfferingChecksums(Replica replica) {
         for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
-            var exchangePath = replica.files().checksumFile(diskIndex);
+            var exchangePath = replica.files().checksumExchangeFile(diskIndex);
             if (Files.exists(exchangePath)) {
                 // Truncate the memory-backed file to free its memory. Deleting is not enough,
                 // because the exporting process keeps the file open.

@@ -57,7 +57,7 @@ public final class DiskBorrowerMigration {
                             qmp,
                             pairState,
                             throwIfAborted,
-                            member::checkCoordinatorContact,
+                            member::requireRecentCoordinatorContact,
                             context)
                     .run();
         } catch (RuntimeException e) {
@@ -88,7 +88,7 @@ public final class DiskBorrowerMigration {
      */
     private void resumeAfterFailure() {
         if (member.replica().spec().adopted().isPresent()) {
-            new ResumeGuard(qmp).removeFromMigrationSource();
+            new ResumeGuard(qmp).removeFromSource();
         }
         qmp.setMigrationCapabilities(
                 false, "return-path", "pause-before-switchover", "auto-converge");

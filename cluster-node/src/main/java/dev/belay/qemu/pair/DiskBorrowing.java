@@ -81,7 +81,7 @@ final class DiskBorrowing {
         replica.abandonLocalDisks();
         for (var diskIndex : diskIndexes) {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, mirrorEpoch));
-            qmp.deleteBlockNodes(List.of(QemuCommand.localCopyName(diskIndex, localEpoch)));
+            qmp.deleteBlockNodes(List.of(QemuCommand.localCopyNodeName(diskIndex, localEpoch)));
         }
     }
 
@@ -89,7 +89,7 @@ final class DiskBorrowing {
         return diskIndexes.stream()
                 .anyMatch(diskIndex ->
                         node.equals(PairQemuArguments.localNodeName(diskIndex, mirrorEpoch))
-                                || node.equals(QemuCommand.localCopyName(diskIndex, localEpoch)));
+                                || node.equals(QemuCommand.localCopyNodeName(diskIndex, localEpoch)));
     }
 
     private void switchDisk(int diskIndex, Map<String, Map<String, String>> blockNodes) {
@@ -102,7 +102,7 @@ final class DiskBorrowing {
         if (!blockNodes.containsKey(borrowedDiskNode)) {
             qmp.run(
                     "blockdev-add",
-                    PairQemuArguments.mirrorNode(
+                    PairQemuArguments.mirrorDiskNode(
                             borrowedDiskNode,
                             manifest,
                             diskIndex,

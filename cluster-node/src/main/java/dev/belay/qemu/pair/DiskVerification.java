@@ -107,14 +107,14 @@ public final class DiskVerification {
                             progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
         }
         var differingBytesByDisk = new LinkedHashMap<String, Long>();
-        for (var disk : mismatchedChunks.entrySet()) {
+        for (var entry : mismatchedChunks.entrySet()) {
             differingBytesByDisk.put(
-                    manifest.spec().disks().get(disk.getKey()).name(),
-                    countDifferingBytes(disk.getKey(), disk.getValue(), progress));
+                    manifest.spec().disks().get(entry.getKey()).name(),
+                    countDifferingBytes(entry.getKey(), entry.getValue(), progress));
         }
         checkNotAborted();
         if (differingBytesByDisk.values().stream().allMatch(bytes -> bytes == 0)) {
-            Files.deleteIfExists(markerFile(member));
+            Files.deleteIfExists(differencesMarker(member));
         }
         return differingBytesByDisk;
     }
@@ -126,13 +126,13 @@ public final class DiskVerification {
         progress.resetStallTimer();
         long differingBytes = 0;
         int differingReads = 0;
-        try (var local =
+        try (var localDisk =
                         NbdClient.open(
                                 settings.nbdAddress(),
                                 manifest.nbdPort(),
                                 QemuCommand.exportName(
                                         manifest.spec(), diskIndex, manifest.replicaId().epoch()));
-                var peer = member.openPeerDisk(diskIndex)) {
+                var peerDisk = member.openPeerDisk(diskIndex)) {
             for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
                 var range = ranges.next();
                 for (long offset = range.from();
@@ -140,37 +140,37 @@ public final class DiskVerification {
                         offset += READ_BYTES) {
                     checkNotAborted();
                     int length = (int) Math.min(READ_BYTES, range.end() - offset);
-                    long sectors = countDifferingSectors(local, peer, offset, length);
+                    long sectorCount = countDifferingSectors(localDisk, peerDisk, offset, length);
                     checkedBytes += length;
                     progress.recordProgress(checkedBytes, totalBytes - checkedBytes);
-                    differingBytes += sectors * SECTOR_BYTES;
-                    differingReads += sectors > 0 ? 1 : 0;
+                    differingBytes += sectorCount * SECTOR_BYTES;
+                    differingReads += sectorCount > 0 ? 1 : 0;
                 }
             }
         }
         return differingBytes;
     }
 
-    private int countDifferingSectors(NbdClient local, NbdClient peer, long offset, int length)
+    private int countDifferingSectors(NbdClient localDisk, NbdClient peerDisk, long offset, int length)
             throws IOException {
-        var localData = local.read(offset, length);
+        var localData = localDisk.read(offset, length);
         byte[] peerData;
         try {
-            peerData = peer.read(offset, length);
+            peerData = peerDisk.read(offset, length);
         } catch (NbdClient.DiskErrorException _) {
             // Count an unreadable sector as different, because a rewrite may fix it.
             return 1;
         }
-        var sectors = unequalSectors(localData, peerData);
-        for (int round = 0; round < MAX_REREADS && !sectors.isEmpty(); round++) {
+        var differingSectors = unequalSectors(localData, peerData);
+        for (int round = 0; round < MAX_REREADS && !differingSectors.isEmpty(); round++) {
             // An empty transaction waits for all requests in flight.
             var emptyTransaction = QmpClient.arguments();
             emptyTransaction.putArray("actions");
             member.qmp().run("transaction", emptyTransaction);
-            sectors.andNot(unequalSectors(localData, local.read(offset, length)));
-            sectors.andNot(unequalSectors(peerData, peer.read(offset, length)));
+            differingSectors.andNot(unequalSectors(localData, localDisk.read(offset, length)));
+            differingSectors.andNot(unequalSectors(peerData, peerDisk.read(offset, length)));
         }
-        return sectors.cardinality();
+        return differingSectors.cardinality();
     }
 
     private static BitSet unequalSectors(byte[] left, byte[] right) {
@@ -199,7 +199,7 @@ public final class DiskVerification {
      */
     public void recordDifferences() throws IOException {
         markMismatchedChunksDirty();
-        Files.writeString(markerFile(member), "");
+        Files.writeString(differencesMarker(member), "");
     }
 
     private void markMismatchedChunksDirty() {
@@ -223,10 +223,10 @@ public final class DiskVerification {
      * Returns whether the primary's last verification found differences that are still unrepaired.
      */
     public static boolean hasDifferences(PairMember member) {
-        return member.writesToBothCopies() && Files.exists(markerFile(member));
+        return member.writesToBothCopies() && Files.exists(differencesMarker(member));
     }
 
-    private static Path markerFile(PairMember member) {
+    private static Path differencesMarker(PairMember member) {
         return member.replica().files().differencesMarker(member.state().peer().epoch());
     }
 

@@ -80,7 +80,7 @@ public final class LockstepSync {
                         manifest.spec().mirroredDiskIndexes(),
                         diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch),
                         (diskIndex, node) ->
-                                PairQemuArguments.remoteNode(node, diskIndex, peerAddress));
+                                PairQemuArguments.secondaryDiskNode(node, diskIndex, peerAddress));
     }
 
     public List<Timing> run() throws IOException {
@@ -90,7 +90,7 @@ public final class LockstepSync {
         diskSync.start(peerAddress, progress, throwIfAborted);
         lapTimer.lap(diskSync.awaitReady(progress, throwIfAborted));
         connectNics();
-        prepare();
+        prepareSwitchover();
         copyMemory();
         lapTimer.lap("copied the memory");
         enterLockstep();
@@ -104,7 +104,7 @@ public final class LockstepSync {
                 Await.until(
                         CONNECT_TIMEOUT,
                         () -> {
-                            throwIfAbortedOrFailed();
+                            throwIfAbortedOrDiskSyncFailed();
                             return nicFilters.disconnectedChardevs().isEmpty();
                         });
         if (!connected) {
@@ -119,7 +119,7 @@ public final class LockstepSync {
      * Does as much setup as possible before the guest is paused, to shorten the pause in the last
      * step.
      */
-    private void prepare() throws IOException {
+    private void prepareSwitchover() throws IOException {
         ipv6HoldFilter.start();
         nicFilters.prepare();
         dirtyTrackingWorkaround.detectEmulation();
@@ -134,10 +134,10 @@ public final class LockstepSync {
                                         .initialCheckpointDelay(manifest.spec())
                                         .toMillis()),
                 newProgressTracker(SyncStage.MEMORY, 0),
-                this::throwIfAbortedOrFailed);
+                this::throwIfAbortedOrDiskSyncFailed);
     }
 
-    private void throwIfAbortedOrFailed() {
+    private void throwIfAbortedOrDiskSyncFailed() {
         throwIfAborted.run();
         diskSync.checkStatus();
     }

@@ -61,7 +61,7 @@ public final class MirrorSync {
                         diskIndexes,
                         diskIndex -> PairQemuArguments.initialSyncNodeName(diskIndex, mirrorEpoch),
                         (diskIndex, node) ->
-                                PairQemuArguments.mirrorNode(
+                                PairQemuArguments.mirrorDiskNode(
                                         node, manifest, diskIndex, mirrorEpoch, mirrorAddress));
     }
 
@@ -81,7 +81,7 @@ public final class MirrorSync {
         for (var diskIndex : diskIndexes) {
             qmp.run(
                     "blockdev-add",
-                    PairQemuArguments.mirrorNode(
+                    PairQemuArguments.mirrorDiskNode(
                             PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch),
                             manifest,
                             diskIndex,

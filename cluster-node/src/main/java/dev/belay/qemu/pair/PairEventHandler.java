@@ -40,7 +40,7 @@ public final class PairEventHandler implements PairListener {
     /** Until this time, QEMU may suppress error events for the peer's disk. */
     private volatile long throttledUntilNanos = System.nanoTime();
 
-    private volatile long nextRetryNanos = System.nanoTime();
+    private volatile long earliestRetryNanos = System.nanoTime();
     private volatile boolean replicationStarting;
     private volatile boolean localDiskFailed;
 
@@ -77,7 +77,7 @@ public final class PairEventHandler implements PairListener {
                     rewriterFlusher.flush();
                 }
                 if (member.state().stage() == PairState.Stage.LEADING) {
-                    member.checkpoints().onEvent(name, System.nanoTime());
+                    member.checkpoints().onQmpEvent(name, System.nanoTime());
                 }
             }
             default -> {
@@ -174,10 +174,10 @@ public final class PairEventHandler implements PairListener {
         long remainingNanos = throttledUntilNanos - now;
         if (member.state().stage() != PairState.Stage.MIRRORED
                 || remainingNanos <= 0
-                || now - nextRetryNanos < 0) {
+                || now - earliestRetryNanos < 0) {
             return false;
         }
-        nextRetryNanos = now + MIN_RETRY_INTERVAL.toNanos();
+        earliestRetryNanos = now + MIN_RETRY_INTERVAL.toNanos();
         Thread.ofVirtual()
                 .name("try-" + member.replica().replicaId().vm())
                 .start(() -> {

@@ -275,7 +275,7 @@ public final class PairMember {
         lastCoordinatorContact = TimeMark.now();
     }
 
-    public void checkCoordinatorContact() {
+    public void requireRecentCoordinatorContact() {
         if (lastCoordinatorContact.isOlderThan(COORDINATOR_TIMEOUT)) {
             throw new HypervisorException(
                     "no contact with the VM's coordinator for "

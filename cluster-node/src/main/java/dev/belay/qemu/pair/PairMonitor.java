@@ -135,12 +135,12 @@ final class PairMonitor {
         }
     }
 
-    private void runTunerTask(Runnable work) {
+    private void runTunerTask(Runnable task) {
         Thread.ofVirtual()
                 .name("governor-" + member.replica().replicaId().vm())
                 .start(() -> {
                     try {
-                        work.run();
+                        task.run();
                     } catch (RuntimeException e) {
                         // Failures of the pair are detected elsewhere, and the next poll retries.
                         log.debug(

@@ -87,7 +87,7 @@ public final class PairVouching {
                     if (canVouchFor(peer)) {
                         vouchedUntil = Math.max(vouchedUntil, deadline);
                         member.replica().watchdogs().extendDeadline(deadline);
-                        packetFilter.openAsync(member.replica().taps(), deadline);
+                        packetFilter.allowOutputAsync(member.replica().taps(), deadline);
                     }
                 });
     }

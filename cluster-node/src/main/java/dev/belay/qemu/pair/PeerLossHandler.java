@@ -198,7 +198,7 @@ public final class PeerLossHandler {
         if (state.isLockstep() && state.isSecondary()) {
             Thread.ofVirtual()
                     .name("lost-" + replica.replicaId().vm())
-                    .start(() -> reportWhenDiskIsWritable(event));
+                    .start(() -> reportAfterProbingDisk(event));
         } else {
             listener.accept(event);
         }
@@ -213,7 +213,7 @@ public final class PeerLossHandler {
      * 7). The delay lets a healthy primary win. If the broken secondary won, the guest would have
      * to restart.
      */
-    private void reportWhenDiskIsWritable(ReplicaEvent event) {
+    private void reportAfterProbingDisk(ReplicaEvent event) {
         int attempts = 0;
         while (!isLeavingPair()
                 && member.isDiskInWritePath()

@@ -67,13 +67,13 @@ public final class PrimaryDetacher {
      * @param unblockOutput unblocks the guest's network output. This step runs before QEMU releases
      *     the guest's buffered packets.
      */
-    public void detach(LapTimer laps, Await.Step unblockOutput) throws IOException {
+    public void detach(LapTimer timer, Await.Step unblockOutput) throws IOException {
         // Close the peer's connections first, because QEMU's main loop may block on a hung
         // secondary and stop responding.
         qmp.yank(this::isPeerConnection);
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
         if (isLibvirtVm) {
-            new ResumeGuard(qmp).removeFromMigrationSource();
+            new ResumeGuard(qmp).removeFromSource();
         }
         cancelSyncJobs();
         Await.runConcurrently(
@@ -83,7 +83,7 @@ public final class PrimaryDetacher {
                     }
                 },
                 unblockOutput);
-        laps.lap("detached the other server's disks");
+        timer.lap("detached the other server's disks");
         for (var nic = 0; nic < nicCount; nic++) {
             qmp.removeObjects(PairQemuArguments.primaryFilterObjectIds(nic));
         }
@@ -95,7 +95,7 @@ public final class PrimaryDetacher {
         }
         removeSockets();
         ensureGuestResumes();
-        laps.lap("resumed the guest without lockstep");
+        timer.lap("resumed the guest without lockstep");
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
             // Remove the bitmap of differing blocks that an aborted sync leaves behind. The next
@@ -103,7 +103,7 @@ public final class PrimaryDetacher {
             qmp.tryRun(
                     "block-dirty-bitmap-remove",
                     PairQmp.bitmapRef(
-                            QemuCommand.localCopyName(diskIndex, localEpoch),
+                            QemuCommand.localCopyNodeName(diskIndex, localEpoch),
                             PairQemuArguments.diffBitmapName(peerEpoch)),
                     PairQmp.DEFAULT_TIMEOUT);
         }
@@ -131,12 +131,12 @@ public final class PrimaryDetacher {
                         .flatMap(diskIndex ->
                                 Stream.of(
                                         PairQemuArguments.resyncJobId(diskIndex, peerEpoch),
-                                        PairQemuArguments.mirrorJobId(diskIndex, peerEpoch)))
+                                        PairQemuArguments.copyJobId(diskIndex, peerEpoch)))
                         .filter(jobs::contains)
                         .toList();
         if (!syncJobs.isEmpty()) {
             qmp.run("stop");
-            tpmSaver.runWithoutSaving(() -> syncJobs.forEach(this::cancelJob));
+            tpmSaver.runWithSavingPaused(() -> syncJobs.forEach(this::cancelJob));
         }
     }
 
@@ -145,10 +145,10 @@ public final class PrimaryDetacher {
                 "block-job-cancel",
                 QmpClient.arguments().put("device", jobId).put("force", true),
                 PairQmp.DEFAULT_TIMEOUT);
-        dismissJob(jobId);
+        awaitAndDismissJob(jobId);
     }
 
-    private void dismissJob(String jobId) {
+    private void awaitAndDismissJob(String jobId) {
         Await.until(
                 JOB_END_TIMEOUT,
                 () -> {
@@ -165,7 +165,7 @@ public final class PrimaryDetacher {
      */
     private void removeQuorumNode(int diskIndex) {
         var nodes = qmp.blockNodes();
-        var localNode = QemuCommand.localCopyName(diskIndex, localEpoch);
+        var localNode = QemuCommand.localCopyNodeName(diskIndex, localEpoch);
 
         var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);
         var resyncBitmaps = RollingBitmaps.bitmapsForResync(qmp, quorumNode);
@@ -189,7 +189,7 @@ public final class PrimaryDetacher {
             }
             qmp.switchDiskTo(diskIndex, localNode);
         }
-        if (hasBitmaps && qmp.bitmaps(localNode).contains(missedWritesBitmap)) {
+        if (hasBitmaps && qmp.bitmapNames(localNode).contains(missedWritesBitmap)) {
             // Merge again. A write that failed after the first merge may have changed the local
             // disk anyway, and might never be retried.
             qmp.mergeBitmaps(quorumNode, resyncBitmaps, localNode, missedWritesBitmap);

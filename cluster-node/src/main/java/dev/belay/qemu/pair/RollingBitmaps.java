@@ -46,7 +46,7 @@ final class RollingBitmaps {
      * Returns the bitmaps needed to resync the peer, or an empty list if tracking is incomplete.
      */
     static List<String> bitmapsForResync(PairQmp qmp, String quorumNode) {
-        var bitmaps = qmp.bitmaps(quorumNode);
+        var bitmaps = qmp.bitmapNames(quorumNode);
         return bitmaps.containsAll(BITMAP_NAMES) ? bitmaps : List.of();
     }
 
@@ -62,7 +62,7 @@ final class RollingBitmaps {
             try {
                 for (var diskIndex : member.replica().spec().mirroredDiskIndexes()) {
                     if (member.writesToBothCopies()) {
-                        roll(member, diskIndex);
+                        flushPeerAndClearOlderBitmap(member, diskIndex);
                     }
                 }
             } catch (IOException | RuntimeException e) {
@@ -77,10 +77,10 @@ final class RollingBitmaps {
      * Flushes the peer's disk and clears the older bitmap. The older bitmap is recognized by having
      * more dirty bytes.
      */
-    private static void roll(PairMember member, int diskIndex) throws IOException {
+    private static void flushPeerAndClearOlderBitmap(PairMember member, int diskIndex) throws IOException {
         var qmp = member.qmp();
         var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, member.state().peer().epoch());
-        var dirtyBytes = qmp.dirtyBytes(quorumNode);
+        var dirtyBytes = qmp.dirtyBytesByBitmap(quorumNode);
         if (!dirtyBytes.keySet().containsAll(BITMAP_NAMES)) {
             // This pair was started by Belay 0.2.0, which did not create these bitmaps. The first
             // bitmap, added here, misses all earlier writes. Tracking counts as complete once both
@@ -106,8 +106,8 @@ final class RollingBitmaps {
      * durable there.
      */
     private static boolean tryFlushPeer(PairMember member, int diskIndex) throws IOException {
-        try (var peer = member.openPeerDisk(diskIndex)) {
-            peer.flush();
+        try (var peerDisk = member.openPeerDisk(diskIndex)) {
+            peerDisk.flush();
         } catch (NbdClient.DiskErrorException e) {
             // Treat the peer as lost right away. Linux returns a writeback error only once, so the
             // guest's next flush may succeed although writes are missing.

@@ -30,7 +30,7 @@ public final class CloudInitSeedIso {
     private static final String STANDARD_ID = "CD001";
 
     /** A fixed timestamp: years since 1900, month, day, hour, minute, second, time zone. */
-    private static final byte[] DATE = {126, 1, 1, 0, 0, 0, 0};
+    private static final byte[] FIXED_TIMESTAMP = {126, 1, 1, 0, 0, 0, 0};
 
     private static final byte[] CURRENT_DIRECTORY_ID = {0};
     private static final byte[] PARENT_DIRECTORY_ID = {1};
@@ -130,28 +130,28 @@ public final class CloudInitSeedIso {
     }
 
     private static byte[] volumeDescriptor(int totalBlocks) {
-        var volume = ByteBuffer.allocate(BLOCK_SIZE);
-        volume.put(utf8("\1" + STANDARD_ID + "\1\0"));
-        putPaddedText(volume, "", 32);
-        putPaddedText(volume, "CIDATA", 32);
-        skip(volume, 8);
-        putBothEndianInt(volume, totalBlocks);
-        skip(volume, 32);
-        putBothEndianShort(volume, 1);
-        putBothEndianShort(volume, 1);
-        putBothEndianShort(volume, BLOCK_SIZE);
-        putBothEndianInt(volume, pathTable(ByteOrder.LITTLE_ENDIAN).length);
-        volume.order(ByteOrder.LITTLE_ENDIAN).putInt(PATH_TABLE_BLOCK).putInt(0);
-        volume.order(ByteOrder.BIG_ENDIAN).putInt(PATH_TABLE_BLOCK + 1).putInt(0);
-        putDirectoryRecord(volume, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        var descriptor = ByteBuffer.allocate(BLOCK_SIZE);
+        descriptor.put(utf8("\1" + STANDARD_ID + "\1\0"));
+        putPaddedText(descriptor, "", 32);
+        putPaddedText(descriptor, "CIDATA", 32);
+        skip(descriptor, 8);
+        putBothEndianInt(descriptor, totalBlocks);
+        skip(descriptor, 32);
+        putBothEndianShort(descriptor, 1);
+        putBothEndianShort(descriptor, 1);
+        putBothEndianShort(descriptor, BLOCK_SIZE);
+        putBothEndianInt(descriptor, pathTable(ByteOrder.LITTLE_ENDIAN).length);
+        descriptor.order(ByteOrder.LITTLE_ENDIAN).putInt(PATH_TABLE_BLOCK).putInt(0);
+        descriptor.order(ByteOrder.BIG_ENDIAN).putInt(PATH_TABLE_BLOCK + 1).putInt(0);
+        putDirectoryRecord(descriptor, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
         // The volume set, publisher, preparer and application IDs, and three file IDs, are left
         // blank.
-        putPaddedText(volume, "", 4 * 128 + 3 * 37);
+        putPaddedText(descriptor, "", 4 * 128 + 3 * 37);
         for (int dateField = 0; dateField < 4; dateField++) {
-            volume.put(utf8("0".repeat(16))).put((byte) 0);
+            descriptor.put(utf8("0".repeat(16))).put((byte) 0);
         }
-        volume.put((byte) 1);
-        return volume.array();
+        descriptor.put((byte) 1);
+        return descriptor.array();
     }
 
     /** Returns a path table that contains only the root directory. */
@@ -171,7 +171,7 @@ public final class CloudInitSeedIso {
         buffer.put((byte) (33 + name.length + padding)).put((byte) 0);
         putBothEndianInt(buffer, block);
         putBothEndianInt(buffer, size);
-        buffer.put(DATE).put((byte) (isDirectory ? 2 : 0));
+        buffer.put(FIXED_TIMESTAMP).put((byte) (isDirectory ? 2 : 0));
         skip(buffer, 2);
         putBothEndianShort(buffer, 1);
         buffer.put((byte) name.length).put(name);

@@ -22,7 +22,7 @@ public final class DiskNodes {
     private DiskNodes() {}
 
     /** Returns true if the daemon must close the disk before QEMU opens it. */
-    public static boolean isHandedOverToQemu(DiskSpec disk) {
+    public static boolean isOpenOnlyInQemu(DiskSpec disk) {
         return disk.fastPath() && disk.kind() != DiskKind.MIRRORED && !disk.readOnly();
     }
 
@@ -30,27 +30,27 @@ public final class DiskNodes {
      * Returns the storage daemon's block nodes, children before parents. The top node, {@code
      * leg<index>}, represents this server's copy of the disk.
      */
-    static List<ObjectNode> forStorageDaemon(DiskSpec disk, int index, Path path) {
+    static List<ObjectNode> forStorageDaemon(DiskSpec disk, int diskIndex, Path path) {
         return List.of(
-                fileNode(disk, "file" + index, path),
-                exclusiveLockNode(disk, index).put("image", "file" + index),
-                blockNode(disk, DiskFiles.format(disk), "leg" + index).put("file", "lock" + index));
+                fileNode(disk, "file" + diskIndex, path),
+                exclusiveLockNode(disk, diskIndex).put("image", "file" + diskIndex),
+                blockNode(disk, DiskFiles.formatOf(disk), "leg" + diskIndex).put("file", "lock" + diskIndex));
     }
 
-    static ObjectNode forFastPath(String name, DiskSpec disk, int index, Path path) {
+    static ObjectNode forFastPath(String nodeName, DiskSpec disk, int diskIndex, Path path) {
         if (disk.kind() == DiskKind.MIRRORED) {
-            return fileNode(disk, name, path).put("locking", "off");
+            return fileNode(disk, nodeName, path).put("locking", "off");
         }
-        return blockNode(disk, DiskFiles.format(disk), name)
+        return blockNode(disk, DiskFiles.formatOf(disk), nodeName)
                 .set(
                         "file",
-                        exclusiveLockNode(disk, index)
-                                .set("image", fileNode(disk, "file" + index, path)));
+                        exclusiveLockNode(disk, diskIndex)
+                                .set("image", fileNode(disk, "file" + diskIndex, path)));
     }
 
-    private static ObjectNode fileNode(DiskSpec disk, String name, Path path) {
+    private static ObjectNode fileNode(DiskSpec disk, String nodeName, Path path) {
         boolean useDirectIo = DiskFiles.supportsDirectIo(path);
-        var file = blockNode(disk, "file", name).put("filename", path.toString());
+        var file = blockNode(disk, "file", nodeName).put("filename", path.toString());
         // Without locks, a second writer would go undetected. Only an ephemeral disk can do without
         // a lock, because no other process uses its file.
         file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
@@ -73,17 +73,17 @@ public final class DiskNodes {
      * the raw driver take locks that allow other writers. Without this node, two servers could lock
      * the same file.
      */
-    private static ObjectNode exclusiveLockNode(DiskSpec disk, int index) {
-        var node = blockNode(disk, "blkdebug", "lock" + index);
+    private static ObjectNode exclusiveLockNode(DiskSpec disk, int diskIndex) {
+        var node = blockNode(disk, "blkdebug", "lock" + diskIndex);
         node.putArray("unshare-child-perms").add("write").add("resize");
         return node;
     }
 
-    private static ObjectNode blockNode(DiskSpec disk, String driver, String name) {
+    private static ObjectNode blockNode(DiskSpec disk, String driver, String nodeName) {
         var node =
                 QmpClient.arguments()
                         .put("driver", driver)
-                        .put("node-name", name)
+                        .put("node-name", nodeName)
                         .put("discard", "unmap");
         return disk.readOnly() ? node.put("read-only", true) : node;
     }

@@ -35,7 +35,7 @@ record GuestAddressChannel(ByteArrayInputStream json) implements DataChannel {
     private static final Duration AGENT_TIMEOUT = Duration.ofSeconds(3);
 
     /** This method blocks. */
-    static GuestAddressChannel query(Replica replica) {
+    static GuestAddressChannel queryGuestAgent(Replica replica) {
         var spec = replica.spec();
         if (!spec.guestAgent()) {
             throw new HypervisorException(

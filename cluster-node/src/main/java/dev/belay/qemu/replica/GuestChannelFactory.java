@@ -34,7 +34,7 @@ public final class GuestChannelFactory {
             case SCREEN -> connect(endpoint, files.vncSocket());
             case CONSOLE -> new BufferedConsoleChannel(connect(endpoint, files.consoleSocket()));
             case FILES -> GuestFreezeSession.begin(replica);
-            case ADDRESSES -> GuestAddressChannel.query(replica);
+            case ADDRESSES -> GuestAddressChannel.queryGuestAgent(replica);
             case PICTURE -> {
                 var qmp = replica.qmp();
                 if (qmp == null || !Files.exists(files.vncSocket())) {

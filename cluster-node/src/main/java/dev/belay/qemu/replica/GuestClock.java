@@ -23,7 +23,7 @@ final class GuestClock {
     /** Leaves the agent free for other clients between corrections. */
     private static final Duration MIN_CORRECTION_INTERVAL = Duration.ofMillis(500);
 
-    private static final Duration MAX_UNCORRECTED_LAG = Duration.ofMillis(400);
+    private static final Duration CORRECTION_THRESHOLD = Duration.ofMillis(400);
 
     /**
      * Corrections fail until the guest has started its agent. The backoff stays short so that the
@@ -109,7 +109,7 @@ final class GuestClock {
     }
 
     private synchronized boolean isCorrectionDue() {
-        return pausedAtNanos == 0 && (lagUnknown || lagNanos > MAX_UNCORRECTED_LAG.toNanos());
+        return pausedAtNanos == 0 && (lagUnknown || lagNanos > CORRECTION_THRESHOLD.toNanos());
     }
 
     private static Duration nextBackoff(Duration delay) {
@@ -126,10 +126,10 @@ final class GuestClock {
                 }
                 // This server did not request the freeze, so it is left over from a Belay crash or
                 // from before a migration.
-                agent.thaw();
+                agent.thawFileSystems();
                 log.warn("{}: thawed file systems that had been left frozen", replica.replicaId());
             }
-            if (needsCorrection(replica.spec().guestOs(), agent.guestTime(), Instant.now())) {
+            if (shouldSetClock(replica.spec().guestOs(), agent.guestTime(), Instant.now())) {
                 agent.setGuestTime(Instant.now());
             }
             onCorrected(correctedLagNanos);
@@ -152,7 +152,7 @@ final class GuestClock {
      * exception is a Windows clock that is far ahead: Windows has then read the hardware clock in
      * the wrong time zone.
      */
-    static boolean needsCorrection(GuestOs os, Instant guestTime, Instant now) {
+    static boolean shouldSetClock(GuestOs os, Instant guestTime, Instant now) {
         return guestTime.isBefore(now)
                 || (os == GuestOs.WINDOWS && guestTime.isAfter(now.plus(MAX_WINDOWS_CLOCK_AHEAD)));
     }

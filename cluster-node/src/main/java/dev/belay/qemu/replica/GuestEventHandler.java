@@ -199,9 +199,9 @@ final class GuestEventHandler {
         // A guest that runs on the mirror's disks has no other copy to switch to. If those disks
         // are full, bypass the pair listener and wait for free space. A loss of those disks is
         // reported separately.
-        boolean isBorrowedDiskFull =
+        boolean isMirrorDiskFull =
                 isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
-        if (!isBorrowedDiskFull && listener != null && listener.tryHandleIoError()) {
+        if (!isMirrorDiskFull && listener != null && listener.tryHandleIoError()) {
             return;
         }
         if (listener != null && listener.isInLockstep()) {
@@ -227,7 +227,7 @@ final class GuestEventHandler {
 
     /** Returns a user-facing description of any problem with the running guest. */
     Optional<String> problem() {
-        return diskFullHandler.waitReason().or(crashDetector::problem);
+        return diskFullHandler.waitReason().or(crashDetector::findProblem);
     }
 
     private String diskName(int diskIndex) {

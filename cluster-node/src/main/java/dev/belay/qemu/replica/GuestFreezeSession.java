@@ -82,7 +82,7 @@ final class GuestFreezeSession implements DataChannel {
                         timeout.plus(HANDSHAKE_TIMEOUT))) {
             if (!deadline.hasPassed()) {
                 mayBeFrozen = true;
-                agent.freeze();
+                agent.freezeFileSystems();
             }
         }
         if (deadline.hasPassed()) {
@@ -115,7 +115,7 @@ final class GuestFreezeSession implements DataChannel {
      */
     private boolean tryThaw(boolean isWarningLogged) {
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
-            agent.thaw();
+            agent.thawFileSystems();
             return true;
         } catch (IOException e) {
             if (!isWarningLogged) {

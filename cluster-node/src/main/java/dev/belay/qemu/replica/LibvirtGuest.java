@@ -75,7 +75,7 @@ public final class LibvirtGuest {
         var candidates =
                 ReplicaCleaner.findProcessesUsing(replica.files().dir()).stream()
                         .filter(process ->
-                                ReplicaCleaner.readArguments(Path.of("/proc/" + process.pid()))
+                                ReplicaCleaner.readCommandLine(Path.of("/proc/" + process.pid()))
                                         .contains(identityArg))
                         .toList();
         if (candidates.size() != 1) {
@@ -90,7 +90,7 @@ public final class LibvirtGuest {
      * Closes the empty placeholder files that stand in for the real disks in libvirt's XML.
      * Otherwise a backup made through libvirt would copy the placeholders and report success.
      */
-    public static void closePlaceholders(QmpClient qmp, StartDirectory directory) {
+    public static void closePlaceholderDisks(QmpClient qmp, StartDirectory directory) {
         var timeout = Duration.ofSeconds(30);
         Await.result(qmp.execute("query-named-block-nodes", timeout))
                 .valueStream()
@@ -117,7 +117,7 @@ public final class LibvirtGuest {
     public synchronized Optional<String> externalChangeWarning() {
         spec().adopted()
                 .ifPresent(adopted -> {
-                    var statusXml = new Virsh(adopted.driver()).statusXml(adopted.domain());
+                    var statusXml = new Virsh(adopted.driver()).statusXml(adopted.domainName());
                     if (!statusXml.equals(lastStatusXml)) {
                         externalChangeWarning =
                                 DomainCheck.externalChangeWarning(adopted, statusXml);

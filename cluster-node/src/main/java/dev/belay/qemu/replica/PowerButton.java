@@ -67,14 +67,14 @@ public final class PowerButton {
                     remaining.compareTo(RETRY_INTERVAL) < 0 ? remaining : RETRY_INTERVAL)) {
                 return Optional.empty();
             }
-            var status = replica.guestStatus().orElse("");
-            if (status.equals(GuestStopMonitor.STATUS_SHUTDOWN)) {
+            var runState = replica.guestRunState().orElse("");
+            if (runState.equals(GuestStopMonitor.STATUS_SHUTDOWN)) {
                 // The guest has powered off. Do not wait for QEMU to exit: in lockstep, QEMU keeps
                 // running until the cluster terminates both replicas.
                 return Optional.empty();
             }
             requestAgentShutdownAsync();
-            lastSeenRunning = status.equals("running") ? TimeMark.now() : lastSeenRunning;
+            lastSeenRunning = runState.equals("running") ? TimeMark.now() : lastSeenRunning;
             isPausedTooLong = lastSeenRunning.isOlderThan(MAX_PAUSE);
         }
         return Optional.of(

@@ -136,7 +136,7 @@ public final class QemuCommand {
         args.add(settings.qemuBinary().toString());
         args.addAll(List.of("-name", "guest=" + spec.name()));
         args.addAll(List.of("-machine", machineOption(settings, machineType, spec)));
-        settings.uefi()
+        settings.uefiFiles()
                 .firmwareImage(spec.firmware())
                 .ifPresent(firmwareImage ->
                         args.addAll(
@@ -256,7 +256,7 @@ public final class QemuCommand {
                         .orElse(settings.cpu());
         boolean isWindows = spec.guestOs() == GuestOs.WINDOWS;
         var flags =
-                spec.hardware().flags().stream()
+                spec.hardware().cpuFlagsOrEmpty().stream()
                         .filter(flag -> isWindows || !CpuFlags.HYPER_V.contains(flag))
                         .toList();
         var extraFlags =
@@ -379,7 +379,7 @@ public final class QemuCommand {
     }
 
     private static void addKernelBoot(VmSpec spec, List<String> args) {
-        spec.boot()
+        spec.kernelBoot()
                 .ifPresent(boot -> {
                     args.addAll(List.of("-kernel", boot.kernel()));
                     if (!boot.initrd().isBlank()) {
@@ -422,22 +422,22 @@ public final class QemuCommand {
 
     /** Returns the arguments for the whole block graph of a disk that uses only its local copy. */
     public static List<String> localDiskArgs(
-            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
-        var args = new ArrayList<>(localCopyArgs(settings, epoch, spec, index, port));
+            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
+        var args = new ArrayList<>(localCopyArgs(settings, epoch, spec, index, nbdPort));
         args.addAll(
                 topNodeArgs(
-                        index, localCopyName(index, epoch), spec.disks().get(index).readOnly()));
+                        index, localCopyNodeName(index, epoch), spec.disks().get(index).readOnly()));
         return args;
     }
 
     public static List<String> localCopyArgs(
-            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
-        return List.of("-blockdev", localCopyNode(settings, epoch, spec, index, port).toString());
+            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
+        return List.of("-blockdev", localCopyNode(settings, epoch, spec, index, nbdPort).toString());
     }
 
     public static ObjectNode localCopyNode(
-            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
-        return namedLocalCopyNode(localCopyName(index, epoch), settings, epoch, spec, index, port);
+            QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
+        return namedLocalCopyNode(localCopyNodeName(index, epoch), settings, epoch, spec, index, nbdPort);
     }
 
     /**
@@ -445,13 +445,13 @@ public final class QemuCommand {
      * directly instead of going through the storage daemon.
      */
     public static ObjectNode namedLocalCopyNode(
-            String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
+            String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
         var disk = spec.disks().get(index);
         if (disk.fastPath()) {
             return DiskNodes.forFastPath(
                     name, disk, index, new DiskFiles(settings).file(spec.name(), disk, epoch));
         }
-        var node = nbdNode(name, settings.nbdAddress(), port, exportName(spec, index, epoch));
+        var node = nbdNode(name, settings.nbdAddress(), nbdPort, exportName(spec, index, epoch));
         return disk.readOnly() ? node.put("read-only", true) : node;
     }
 
@@ -590,7 +590,7 @@ public final class QemuCommand {
     }
 
     /** Returns the node name of the local disk copy. In node names, "leg" means a disk copy. */
-    public static String localCopyName(int index, Epoch epoch) {
+    public static String localCopyNodeName(int index, Epoch epoch) {
         return "leg" + index + "L." + epoch;
     }
 

@@ -63,7 +63,7 @@ public final class Replica {
     private final GuestClock guestClock = new GuestClock(this);
     private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
     private final GuestChannelFactory channels = new GuestChannelFactory(this, pauseTracker);
-    private final GuestMedia cdDrives = new GuestMedia(this);
+    private final GuestCdDrives cdDrives = new GuestCdDrives(this);
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
@@ -320,7 +320,7 @@ public final class Replica {
     }
 
     public @Nullable QmpClient qmp() {
-        return connections.qmp();
+        return connections.qemuQmp();
     }
 
     /** Returns the connection to the storage daemon, or throws if the daemon is not responding. */
@@ -383,13 +383,13 @@ public final class Replica {
      * blocks.
      */
     private boolean mayBePausedOnDiskError() {
-        return guestStatus()
+        return guestRunState()
                 .filter(status -> !status.equals(GuestStopMonitor.STATUS_IO_ERROR))
                 .isEmpty();
     }
 
     /** Returns QEMU's run state, or empty if QEMU does not respond. This method blocks. */
-    Optional<String> guestStatus() {
+    Optional<String> guestRunState() {
         if (manifest.spec().runsOnXen()) {
             return Optional.of("running");
         }
@@ -441,7 +441,7 @@ public final class Replica {
         resizeFailure = failure;
     }
 
-    public GuestMedia cdDrives() {
+    public GuestCdDrives cdDrives() {
         return cdDrives;
     }
 

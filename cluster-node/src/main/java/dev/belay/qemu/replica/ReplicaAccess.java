@@ -90,10 +90,10 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                         List.of(
                                 replica.files().cloudInitIso().toString(),
                                 settings.lseekPreloadLibrary().toString()));
-        spec().boot()
+        spec().kernelBoot()
                 .ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
         spec().cdroms().forEach(drive -> drive.image().ifPresent(readablePaths::add));
-        settings.uefi()
+        settings.uefiFiles()
                 .firmwareImage(spec().firmware())
                 .map(Path::toString)
                 .ifPresent(readablePaths::add);
@@ -149,7 +149,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var grants = new ArrayList<AccessGrant>();
         spec().mirroredDiskIndexes()
                 .forEach(diskIndex ->
-                        grants.add(AccessGrant.write(replica.files().checksumFile(diskIndex))));
+                        grants.add(AccessGrant.write(replica.files().checksumExchangeFile(diskIndex))));
         if (spec().isMirrored()) {
             grants.add(AccessGrant.write(new DiskCopyPaths(settings).flushCounter(spec().name())));
         }

@@ -133,7 +133,7 @@ public final class ReplicaCleaner {
         removeOverlays(manifest);
     }
 
-    public void removeTaps(Manifest manifest) {
+    public void removeExistingTaps(Manifest manifest) {
         removeTaps(manifest.taps().stream().filter(Taps::exists).toList());
     }
 
@@ -206,7 +206,7 @@ public final class ReplicaCleaner {
         var processes = new HashSet<ProcessId>();
         try (var entries = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             for (var entry : entries) {
-                if (refersToDirectory(readArguments(entry), dir + "/")) {
+                if (refersToDirectory(readCommandLine(entry), dir + "/")) {
                     ProcessId.of(Long.parseLong(entry.getFileName().toString()))
                             .ifPresent(processes::add);
                 }
@@ -221,7 +221,7 @@ public final class ReplicaCleaner {
      * Returns the command line from a directory in /proc, or an empty list if the process has
      * exited.
      */
-    public static List<String> readArguments(Path procDir) {
+    public static List<String> readCommandLine(Path procDir) {
         try {
             var line = Files.readString(procDir.resolve("cmdline"), ISO_8859_1);
             return new ArrayList<>(List.of(line.split("\0")));
@@ -230,15 +230,15 @@ public final class ReplicaCleaner {
         }
     }
 
-    private static boolean refersToDirectory(List<String> arguments, String prefix) {
-        var identityArg = StartDefinition.IDENTITY_ARG_PREFIX + QemuCommand.escapeOption(prefix);
-        var qmpArg = "socket,id=qmp0,path=" + QemuCommand.escapeOption(prefix);
+    private static boolean refersToDirectory(List<String> arguments, String directoryPrefix) {
+        var identityArg = StartDefinition.IDENTITY_ARG_PREFIX + QemuCommand.escapeOption(directoryPrefix);
+        var qmpArg = "socket,id=qmp0,path=" + QemuCommand.escapeOption(directoryPrefix);
         for (var i = 0; i < arguments.size(); i++) {
             if (arguments.get(i).startsWith(qmpArg)
                     || arguments.get(i).startsWith(identityArg)
                     || (i > 0
                             && arguments.get(i - 1).equals("--status")
-                            && arguments.get(i).startsWith(prefix))) {
+                            && arguments.get(i).startsWith(directoryPrefix))) {
                 return true;
             }
         }

@@ -47,7 +47,7 @@ public final class ReplicaQmp {
         this.guestClock = guestClock;
     }
 
-    @Nullable QmpClient qmp() {
+    @Nullable QmpClient qemuQmp() {
         return qemuQmp;
     }
 
@@ -107,7 +107,7 @@ public final class ReplicaQmp {
      */
     Optional<Path> diskFile(int diskIndex) {
         var client =
-                DiskNodes.isHandedOverToQemu(replica.spec().disks().get(diskIndex))
+                DiskNodes.isOpenOnlyInQemu(replica.spec().disks().get(diskIndex))
                         ? qemuQmp
                         : storageQmp;
         if (client == null || !client.isOpen()) {

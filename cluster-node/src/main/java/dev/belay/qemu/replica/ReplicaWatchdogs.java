@@ -109,7 +109,7 @@ public final class ReplicaWatchdogs {
      * paused process would keep the disk locked. This method blocks.
      */
     public void enablePausing() {
-        boolean holdsDiskLock = !DiskFiles.writableSharedIndexes(replica.spec()).isEmpty();
+        boolean holdsDiskLock = !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();
         if (!holdsDiskLock && !activeWatchdogs().stream().allMatch(Watchdog::enablePausing)) {
             log.warn(
                     "{} will be killed if its lease expires, because its watchdog cannot pause it",

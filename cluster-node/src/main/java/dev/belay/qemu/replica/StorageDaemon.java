@@ -83,11 +83,11 @@ public final class StorageDaemon {
             DiskFiles files,
             List<Integer> diskIndexes,
             Duration timeout,
-            Runnable abortCheck) {
+            Runnable throwIfAborted) {
         var firstPort = findFreePort();
         var port =
                 awaitListening(firstPort, send("nbd-server-start", nbdServerArguments(firstPort)));
-        exportWhenUnlocked(replicaId, spec, files, diskIndexes, timeout, abortCheck);
+        exportWhenUnlocked(replicaId, spec, files, diskIndexes, timeout, throwIfAborted);
         return port;
     }
 
@@ -95,7 +95,7 @@ public final class StorageDaemon {
      * Opens and exports the disks as soon as their locks are released. The NBD server must already
      * be listening. This method can be retried after a partial failure.
      *
-     * @param abortCheck runs before each retry, and throws to abort the wait
+     * @param throwIfAborted runs before each retry, and throws to abort the wait
      */
     public void exportWhenUnlocked(
             ReplicaId replicaId,
@@ -103,7 +103,7 @@ public final class StorageDaemon {
             DiskFiles files,
             List<Integer> diskIndexes,
             Duration timeout,
-            Runnable abortCheck) {
+            Runnable throwIfAborted) {
         var startedAt = TimeMark.now();
         var existingBlockNodes = queryNames("query-named-block-nodes", "node-name");
         var existingExports = queryNames("query-block-exports", "id");
@@ -118,7 +118,7 @@ public final class StorageDaemon {
                                 path,
                                 startedAt.isOlderThan(timeout))) {
                             backOff(startedAt.elapsed());
-                            abortCheck.run();
+                            throwIfAborted.run();
                         }
                     };
             for (var blockNode : DiskNodes.forStorageDaemon(disk, diskIndex, path)) {
@@ -233,9 +233,9 @@ public final class StorageDaemon {
      * Closes the disks that QEMU will open directly, to release their locks. This method is
      * idempotent.
      */
-    public void handOverToQemu(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {
+    public void handOverFastPathDisks(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {
         for (var diskIndex : diskIndexes) {
-            if (DiskNodes.isHandedOverToQemu(spec.disks().get(diskIndex))) {
+            if (DiskNodes.isOpenOnlyInQemu(spec.disks().get(diskIndex))) {
                 removeExport(
                         QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
                         List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));

@@ -42,7 +42,7 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
     }
 
     /**
-     * Creates an empty working directory. A migration target need not call {@link #restore}
+     * Creates an empty working directory. A migration target need not call {@link #restoreState}
      * afterward, because the TPM state is part of the migration stream.
      *
      * @param confined whether swtpm runs in a sandbox, where it needs an access grant for its own
@@ -68,7 +68,7 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
      * Restores swtpm's state before the VM boots. The state is read from the disk to which {@link
      * TpmSaver} saves it.
      */
-    public void restore() throws IOException {
+    public void restoreState() throws IOException {
         var savedState = readSavedState();
         if (savedState.isPresent()) {
             Files.write(replica.files().tpmStateFile(), savedState.get());

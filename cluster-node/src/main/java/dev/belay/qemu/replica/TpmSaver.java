@@ -85,17 +85,17 @@ public final class TpmSaver {
      * Runs the step and delays any save until it completes. Use this when the VM's disks must not
      * be written.
      */
-    public synchronized void runWithoutSaving(Runnable step) {
+    public synchronized void runWithSavingPaused(Runnable step) {
         step.run();
     }
 
     private void watch() {
         for (long polls = 0; !replica.isDetached() && !replica.hasTerminated(); polls++) {
             if (polls % POLLS_PER_LIVENESS_CHECK == 0) {
-                checkEmulator();
+                killReplicaIfEmulatorDied();
             }
             if (isSavingAllowed()) {
-                saveIfChanged();
+                pollStateFile();
             }
             if (!Await.sleepMillis(consecutiveFailures == 0 ? POLL_MILLIS : RETRY_MILLIS)) {
                 return;
@@ -107,7 +107,7 @@ public final class TpmSaver {
      * Kills the replica if swtpm is dead in two consecutive checks. One check is not enough,
      * because in a normal shutdown swtpm exits just before QEMU does.
      */
-    private void checkEmulator() {
+    private void killReplicaIfEmulatorDied() {
         boolean isDead =
                 !replica.isMirror()
                         && replica.manifest()
@@ -120,7 +120,7 @@ public final class TpmSaver {
         emulatorWasDead = isDead;
     }
 
-    private void saveIfChanged() {
+    private void pollStateFile() {
         try {
             // swtpm replaces the file at each change, so the inode and modification time identify a
             // version.

@@ -42,7 +42,7 @@ public record XenGuest(Replica replica) {
     public void create(StorageDaemon storage) throws IOException {
         var spec = replica.spec();
         var directory = replica.libvirt().createStartDirectory();
-        var devices = new ArrayList<Path>();
+        var loopDevices = new ArrayList<Path>();
         for (int diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
             storage.exportAsFile(
                     replica.replicaId(), spec, diskIndex, directory.diskPath(diskIndex));
@@ -60,11 +60,11 @@ public record XenGuest(Replica replica) {
                 throw new HypervisorException(
                         "Cannot create a loop device: " + losetup.errorMessage(), true);
             }
-            devices.add(Path.of(losetup.output().strip()));
+            loopDevices.add(Path.of(losetup.output().strip()));
         }
         replica.libvirt()
                 .createPausedDomain(
-                        new StartDefinition(spec, directory).forXen(replica.taps(), devices),
+                        new StartDefinition(spec, directory).forXen(replica.taps(), loopDevices),
                         directory);
         var domainId = VIRSH.query("domid", uuid());
         Files.writeString(domainIdFile(), domainId);
@@ -132,15 +132,15 @@ public record XenGuest(Replica replica) {
      * in the domain's XML identifies the attempt.
      */
     static void remove(VmSpec spec, StartDirectory directory) throws IOException {
-        var adopted = spec.adopted().orElseThrow();
-        if (VIRSH.statusXml(adopted.domain()).contains(directory.ticket())) {
-            VIRSH.destroyIfStartedByBelay(adopted.domain(), adopted.uuid());
+        var adoptedDomain = spec.adopted().orElseThrow();
+        if (VIRSH.statusXml(adoptedDomain.domainName()).contains(directory.ticket())) {
+            VIRSH.destroyIfStartedByBelay(adoptedDomain.domainName(), adoptedDomain.uuid());
         }
         try (var loopDevices = Files.newDirectoryStream(Path.of("/sys/block"), "loop*")) {
             for (var loopDevice : loopDevices) {
-                var file = loopDevice.resolve("loop/backing_file");
-                if (Files.exists(file)
-                        && Files.readString(file).startsWith(directory.path() + "/")) {
+                var backingFileAttribute = loopDevice.resolve("loop/backing_file");
+                if (Files.exists(backingFileAttribute)
+                        && Files.readString(backingFileAttribute).startsWith(directory.path() + "/")) {
                     Tool.run(
                             COMMAND_TIMEOUT,
                             List.of("losetup", "--detach", "/dev/" + loopDevice.getFileName()));

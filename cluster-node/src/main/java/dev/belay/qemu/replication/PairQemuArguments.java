@@ -49,7 +49,7 @@ public final class PairQemuArguments {
     // --- Names ---------------------------------------------------------------------------------
 
     /** Identifies QEMU's {@code blockdev-mirror} job, which copies a disk to the peer. */
-    public static String mirrorJobId(int diskIndex, Epoch epoch) {
+    public static String copyJobId(int diskIndex, Epoch epoch) {
         return "mirror" + diskIndex + "." + epoch;
     }
 
@@ -322,7 +322,7 @@ public final class PairQemuArguments {
                 // arbitrary times, which would break the replication.
                 args.addAll(
                         QemuCommand.topNodeArgs(
-                                diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
+                                diskIndex, QemuCommand.localCopyNodeName(diskIndex, epoch)));
                 continue;
             }
             args.addAll(
@@ -395,7 +395,7 @@ public final class PairQemuArguments {
     // --- The primary's nodes -------------------------------------------------------------------
 
     /** Returns a node that connects to a disk that the secondary's QEMU exports. */
-    public static ObjectNode remoteNode(String nodeName, int diskIndex, PairAddress peerAddress) {
+    public static ObjectNode secondaryDiskNode(String nodeName, int diskIndex, PairAddress peerAddress) {
         return QemuCommand.nbdNode(
                 nodeName,
                 peerAddress.host(),
@@ -407,7 +407,7 @@ public final class PairQemuArguments {
      * Returns a node that connects directly to a mirror's storage daemon. Unlike a secondary, a
      * mirror runs no guest, so the writes need not pass through a QEMU.
      */
-    public static ObjectNode mirrorNode(
+    public static ObjectNode mirrorDiskNode(
             String nodeName,
             Manifest primary,
             int diskIndex,

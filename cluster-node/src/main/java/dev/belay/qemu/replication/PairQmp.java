@@ -44,30 +44,30 @@ public final class PairQmp {
     private static final int MAX_YANK_ATTEMPTS = 20;
 
     private final ReplicaId replicaId;
-    private final Supplier<@Nullable QmpClient> client;
+    private final Supplier<@Nullable QmpClient> currentClient;
     private final Duration timeout;
 
     /**
      * Creates an instance with the default timeout.
      *
-     * @param client supplies the replica's current connection
+     * @param currentClient supplies the replica's current connection
      */
-    public PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> client) {
-        this(replicaId, client, DEFAULT_TIMEOUT);
+    public PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> currentClient) {
+        this(replicaId, currentClient, DEFAULT_TIMEOUT);
     }
 
-    private PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> client, Duration timeout) {
+    private PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> currentClient, Duration timeout) {
         this.replicaId = replicaId;
-        this.client = client;
+        this.currentClient = currentClient;
         this.timeout = timeout;
     }
 
     public PairQmp withTimeout(Duration newTimeout) {
-        return new PairQmp(replicaId, client, newTimeout);
+        return new PairQmp(replicaId, currentClient, newTimeout);
     }
 
     public QmpClient client() {
-        var connection = client.get();
+        var connection = currentClient.get();
         if (connection == null) {
             throw QmpException.of(
                     QmpException.Kind.NOT_SENT,
@@ -264,12 +264,12 @@ public final class PairQmp {
     }
 
     /** Returns the names of a node's dirty bitmaps. */
-    public List<String> bitmaps(String node) {
-        return List.copyOf(dirtyBytes(node).keySet());
+    public List<String> bitmapNames(String node) {
+        return List.copyOf(dirtyBytesByBitmap(node).keySet());
     }
 
     /** Returns the number of dirty bytes in each of a node's bitmaps. */
-    public Map<String, Long> dirtyBytes(String node) {
+    public Map<String, Long> dirtyBytesByBitmap(String node) {
         var bytesByBitmap = new LinkedHashMap<String, Long>();
         findNode(node)
                 .ifPresent(info ->
@@ -282,7 +282,7 @@ public final class PairQmp {
     }
 
     public void addBitmap(String node, String name) {
-        if (!bitmaps(node).contains(name)) {
+        if (!bitmapNames(node).contains(name)) {
             run("block-dirty-bitmap-add", bitmapRef(node, name));
         }
     }
@@ -363,8 +363,8 @@ public final class PairQmp {
             if (e.kind() != QmpException.Kind.REFUSED) {
                 throw e;
             }
-            var existingNames = objectIds();
-            runForEach("object-del", "id", ids.stream().filter(existingNames::contains));
+            var existingIds = objectIds();
+            runForEach("object-del", "id", ids.stream().filter(existingIds::contains));
         }
     }
 

@@ -66,7 +66,7 @@ public final class SyncProgressTracker {
                         doneBytes,
                         remainingBytes + laterStageBytes,
                         Duration.ofNanos(System.nanoTime()));
-        if (!isAdvancing(position)) {
+        if (!recordAndCheckProgress(position)) {
             throw new HypervisorException(
                     "the copy made no progress for " + stallTimeout.toSeconds() + " s", true);
         }
@@ -76,7 +76,7 @@ public final class SyncProgressTracker {
      * Records the position, and returns false once it has been unchanged for longer than the stall
      * timeout.
      */
-    public boolean isAdvancing(long position) {
+    public boolean recordAndCheckProgress(long position) {
         if (position != lastPosition) {
             lastPosition = position;
             lastAdvancedAt = TimeMark.now();
@@ -90,7 +90,7 @@ public final class SyncProgressTracker {
 
     /** Blocks while the sync is queued behind other bulk transfers on this server. */
     public void awaitLocalTransferSlot(Runnable checkAborted) {
-        context.ticket()
+        context.transferTicket()
                 .awaitSlot(jobsAhead -> {
                     checkAborted.run();
                     reportQueuedBehind(jobsAhead);

@@ -197,7 +197,7 @@ public final class Takeover {
         announceGuest(qmp.withTimeout(TAKEOVER_TIMEOUT), nicCount);
         // Clients are no longer waiting, and the remaining steps may be slow.
         GuestPriority.reset(replica);
-        merge.blockIfMergeFailed();
+        merge.awaitExitIfMergeFailed();
         removeLockstepBlockNodes(qmp);
         // Close the flush counter's file, because keeping it open would make QEMU depend on the
         // local disk.
@@ -254,8 +254,8 @@ public final class Takeover {
                 });
     }
 
-    private List<String> idsForAllNics(IntFunction<List<String>> ids) {
-        return IntStream.range(0, nicCount).mapToObj(ids).flatMap(List::stream).toList();
+    private List<String> idsForAllNics(IntFunction<List<String>> idsForNic) {
+        return IntStream.range(0, nicCount).mapToObj(idsForNic).flatMap(List::stream).toList();
     }
 
     /** Ends lockstep, waits for QEMU to leave it, and returns the guest's run state. */
@@ -314,7 +314,7 @@ public final class Takeover {
     private void removeLockstepBlockNodes(PairQmp qmp) {
         qmp.removeChardevs(idsForAllNics(PairQemuArguments::secondaryChardevs));
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
-            var localNode = QemuCommand.localCopyName(diskIndex, replica.replicaId().epoch());
+            var localNode = QemuCommand.localCopyNodeName(diskIndex, replica.replicaId().epoch());
             if (!qmp.blockNodes()
                     .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
                     .containsValue(localNode)) {
@@ -369,12 +369,12 @@ public final class Takeover {
         /**
          * A guest that has panicked or is waiting for a disk is already stopped, and is left alone.
          */
-        private void pauseGuestIfRunning(String status) {
-            if (status.equals("running")) {
+        private void pauseGuestIfRunning(String runState) {
+            if (runState.equals("running")) {
                 qmp.run("stop");
             }
             // An earlier attempt may have paused the guest, possibly before this process restarted.
-            mustResumeGuest |= status.equals("running") || status.equals("paused");
+            mustResumeGuest |= runState.equals("running") || runState.equals("paused");
         }
 
         private void resumeGuest() {
@@ -420,7 +420,7 @@ public final class Takeover {
          * unmerged overlays. The takeover never completes, because the merge cannot be retried and
          * the replica cannot get a new secondary.
          */
-        private void blockIfMergeFailed() {
+        private void awaitExitIfMergeFailed() {
             for (var nextLogTime = TimeMark.now();
                     !unmergedDisks.isEmpty();
                     Await.sleepMillis(Await.POLL_MILLIS)) {

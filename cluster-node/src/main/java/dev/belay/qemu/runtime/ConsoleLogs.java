@@ -35,13 +35,13 @@ public final class ConsoleLogs {
 
     /** Returns the VM's most recent console log that is not empty. */
     public static Optional<ConsoleLog> readLatest(Path runDir, VmName vm) throws IOException {
-        var replicas =
+        var replicaFiles =
                 ReplicaFiles.listForVm(runDir, vm).stream()
                         .sorted(
                                 Comparator.comparing((ReplicaFiles files) -> files.epoch().value())
                                         .reversed())
                         .toList();
-        for (var files : replicas) {
+        for (var files : replicaFiles) {
             var tail = readTail(files.serialLog());
             if (tail.length > 0) {
                 return Optional.of(toConsoleLog(files.epoch(), tail));

@@ -111,7 +111,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
      * Returns the checksum file for a disk. The primary uses the checksums to find the blocks that
      * it must copy.
      */
-    public Path checksumFile(int diskIndex) {
+    public Path checksumExchangeFile(int diskIndex) {
         return dir.resolve("sums" + diskIndex);
     }
 

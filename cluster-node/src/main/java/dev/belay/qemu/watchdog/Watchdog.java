@@ -74,7 +74,7 @@ public final class Watchdog {
     private final AtomicBoolean sending = new AtomicBoolean();
 
     /** True from when the watchdog reports a pause until it reports that the child has resumed. */
-    private volatile boolean paused;
+    private volatile boolean pauseReported;
 
     /** The deadline of a {@link #wake} call that has not been sent yet, or 0 for none. */
     private final AtomicLong pendingWakeDeadline = new AtomicLong();
@@ -89,7 +89,7 @@ public final class Watchdog {
      */
     public boolean isPaused(long now) {
         long deadline = desiredDeadline.get();
-        return paused || (deadline != 0 && now >= deadline - PAUSE_LEAD_NANOS);
+        return pauseReported || (deadline != 0 && now >= deadline - PAUSE_LEAD_NANOS);
     }
 
     /**
@@ -114,7 +114,7 @@ public final class Watchdog {
     public void pause() {
         SEND_EXECUTOR.execute(() -> {
             try {
-                paused |= sendCommand("pause").equals(OK_REPLY);
+                pauseReported |= sendCommand("pause").equals(OK_REPLY);
             } catch (IOException e) {
                 log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
             }
@@ -351,8 +351,8 @@ public final class Watchdog {
 
     private void onReply(String reply) {
         switch (reply) {
-            case OK_REPLY -> paused = false;
-            case PAUSED_REPLY -> paused = true;
+            case OK_REPLY -> pauseReported = false;
+            case PAUSED_REPLY -> pauseReported = true;
             default -> log.warn("Watchdog at {} sent an unexpected reply: {}", socket, reply);
         }
     }

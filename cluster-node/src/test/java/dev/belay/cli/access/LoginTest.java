@@ -125,7 +125,7 @@ class LoginTest {
                 "ada can use this invitation once, within 24 hours:  belay login 10.0.0.11:7350 %s.6fz1"
             })
     void apiExtractsInvitationCodeFromPastedText(String template) throws Exception {
-        var response = logInWithInvitation(template.formatted(node.invite("ada")));
+        var response = logInWithInvitation(template.formatted(node.inviteViewer("ada")));
 
         assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
         assertThat(response.body()).contains("\"name\":\"ada\"");
@@ -133,7 +133,7 @@ class LoginTest {
 
     @Test
     void invalidInvitationIsNotReportedAsMissingUserName() throws Exception {
-        node.invite("ada");
+        node.inviteViewer("ada");
 
         assertThat(logInWithInvitation(".").statusCode()).isEqualTo(401);
         assertThat(logInWithInvitation("x".repeat(501)).body())
@@ -160,7 +160,7 @@ class LoginTest {
                 SelfSignedCertificate.loadOrCreate(home, "alpha", "10.0.0.11", Instant.now());
         try (var httpsNode = new TestNode(certificate)) {
             var address = httpsNode.uri().toString();
-            var invitation = httpsNode.invite("ada");
+            var invitation = httpsNode.inviteViewer("ada");
 
             assertThat(runCli("correct horse\n", "login", address, invitation)).isEqualTo(1);
             assertThat(output.toString()).contains("untrusted certificate", "--fingerprint");

@@ -52,7 +52,7 @@ class UpdateCommandTest {
     }
 
     @Test
-    void refusesRollbackWithoutPreviousVersion() {
+    void refusesRollbackWithoutPreviousRelease() {
         assertThat(runUpdate("--back")).isEqualTo(1);
         assertThat(err.toString()).contains("no previous version");
         assertThat(restartCount).isZero();
@@ -63,8 +63,8 @@ class UpdateCommandTest {
      * previous release does not support that version, so a rollback is no longer safe.
      */
     @Test
-    void refusesRollbackAfterNodeAcknowledgedNextVersion(@TempDir Path home) throws IOException {
-        installTwoVersions(home);
+    void refusesRollbackAfterNextClusterVersionIsAcknowledged(@TempDir Path home) throws IOException {
+        installTwoReleases(home);
         requiredVersion = new RequiredClusterVersion(3, "0.3.0");
 
         assertThat(runUpdate("--back")).isEqualTo(1);
@@ -78,9 +78,9 @@ class UpdateCommandTest {
      * Installs 0.2.0 and 0.3.0. A file named "speaks" holds the newest cluster version that a
      * release supports.
      */
-    private void installTwoVersions(Path home) throws IOException {
-        for (var version : List.of("0.2.0", "0.3.0")) {
-            Files.createDirectories(home.resolve("run").resolve(version));
+    private void installTwoReleases(Path home) throws IOException {
+        for (var release : List.of("0.2.0", "0.3.0")) {
+            Files.createDirectories(home.resolve("run").resolve(release));
         }
         Files.writeString(home.resolve("run/0.2.0/speaks"), "2");
         Files.createSymbolicLink(home.resolve("previous"), Path.of("run/0.2.0"));
@@ -90,7 +90,7 @@ class UpdateCommandTest {
     @Test
     void refusesRollbackWhenPreviousReleaseDoesNotSupportSetting(@TempDir Path home)
             throws IOException {
-        installTwoVersions(home);
+        installTwoReleases(home);
         unsupportedSettings = List.of("belay.alerts.webhook");
 
         assertThat(runUpdate("--back")).isEqualTo(1);
@@ -117,7 +117,7 @@ class UpdateCommandTest {
 
     @Test
     void skipsRestartWhenAlreadyRolledBack(@TempDir Path home) throws IOException {
-        installTwoVersions(home);
+        installTwoReleases(home);
         runningDirectory = Optional.of(Path.of("0.2.0"));
 
         assertThat(runUpdate("--back")).as(err.toString()).isZero();

@@ -184,7 +184,7 @@ class CrossSiteCheckTest {
      * name. The load balancer needs only the readiness flag.
      */
     @Test
-    void healthCheckWithForeignHostReturnsOnlyReadiness() throws IOException {
+    void healthCheckWithUnknownHostNameReturnsOnlyReadiness() throws IOException {
         try (var node = new TestNode()) {
             var response =
                     sendRawRequest(node, "GET /api/v1/health/ready", "Host: other.example", "");

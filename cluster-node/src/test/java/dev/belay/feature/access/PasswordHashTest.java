@@ -22,18 +22,18 @@ class PasswordHashTest {
     private static final String LIBARGON2_HASH =
             "$argon2id$v=19$m=64,t=3,p=2$ZXhhbXBsZSBzYWx0$867k7Hwl1dIlVInK3PS6FYktgf9EyRFv";
 
-    private static byte[] salt() {
+    private static byte[] legacySalt() {
         return Base64.getDecoder().decode(LEGACY_HASH.substring(0, LEGACY_HASH.indexOf('$')));
     }
 
     @Test
     void writesLegacyFormatBeforeClusterVersion4() {
-        assertThat(PasswordHash.hashAndEncode(PASSWORD, salt(), 3)).isEqualTo(LEGACY_HASH);
+        assertThat(PasswordHash.hashAndEncode(PASSWORD, legacySalt(), 3)).isEqualTo(LEGACY_HASH);
     }
 
     @Test
     void writesStandardArgon2FormatSinceClusterVersion4() {
-        assertThat(PasswordHash.hashAndEncode(PASSWORD, salt(), 4))
+        assertThat(PasswordHash.hashAndEncode(PASSWORD, legacySalt(), 4))
                 .isEqualTo("$argon2id$v=19$m=19456,t=2,p=1$" + LEGACY_HASH.replace("=", ""));
     }
 

@@ -68,7 +68,7 @@ class RolesTest {
         var request =
                 new AccessInput.IssueToken(
                         name, permissions, Duration.ofHours(1), Secrets.hashSecret(token));
-        cluster.request(request, Caller.ROOT.auditEvent(request));
+        cluster.request(request, Caller.ROOT.auditRecord(request));
     }
 
     @AfterAll
@@ -175,7 +175,7 @@ class RolesTest {
      * instead of downloading.
      */
     @Test
-    void onlyAdminMayAllowDownloadFromLocalAddress() throws Exception {
+    void downloadFromLocalAddressRequiresAdmin() throws Exception {
         var path = "/images/a?url=http://images.invalid/a";
 
         assertThat(responseStatus("PUT", path, "operator")).isEqualTo(409);
@@ -192,7 +192,7 @@ class RolesTest {
      * to other users' files.
      */
     @Test
-    void authorizesVmNameAndFilesInRequestBody() throws Exception {
+    void checksAccessToVmAndFilesNamedInRequestBody() throws Exception {
         var allowedSpec =
                 "{\"name\": \"web1\", \"memoryMiB\": 64, \"disks\": [{\"name\": \"root\", \"kind\": \"mirrored\", \"sizeMiB\": 64}]}";
 
@@ -294,7 +294,7 @@ class RolesTest {
                 stream.entity().getDataBytes().runWith(Sink.ignore(), SYSTEM).toCompletableFuture();
 
         var request = new AccessInput.RemoveToken("viewer");
-        cluster.request(request, Caller.ROOT.auditEvent(request));
+        cluster.request(request, Caller.ROOT.auditRecord(request));
 
         assertThat(completion).succeedsWithin(Duration.ofSeconds(60));
     }
@@ -381,14 +381,14 @@ class RolesTest {
     void auditLogRecordsPrincipalAndClientAddress() throws Exception {
         send(vmCreationRequest(TestNode.validVmSpec("web1")), "operator", REMOTE_ADDRESS);
 
-        assertThat(cluster.auditEntries)
+        assertThat(cluster.auditRecords)
                 .isNotEmpty()
-                .allSatisfy(entry -> {
-                    assertThat(entry.principal()).isEqualTo("operator");
-                    assertThat(entry.clientAddress()).isEqualTo(REMOTE_ADDRESS);
-                    assertThat(entry.authMethod()).isEqualTo("token");
+                .allSatisfy(audit -> {
+                    assertThat(audit.principal()).isEqualTo("operator");
+                    assertThat(audit.clientAddress()).isEqualTo(REMOTE_ADDRESS);
+                    assertThat(audit.authMethod()).isEqualTo("token");
                 })
-                .anyMatch(entry -> entry.requestType().equals("Create"));
+                .anyMatch(audit -> audit.requestType().equals("Create"));
         var eventsRequest = HttpRequest.GET("/api/v1/events?by=root");
         assertThat(bodyText(send(eventsRequest, "viewer", REMOTE_ADDRESS)))
                 .contains("\"what\":\"IssueToken\"")

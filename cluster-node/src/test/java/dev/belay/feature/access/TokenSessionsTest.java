@@ -68,7 +68,7 @@ class TokenSessionsTest {
                 fakeCluster, fakeCluster, () -> now, Optional.of(directory.resolve(name)));
     }
 
-    private HttpResponse call(TokenSessions node, HttpRequest request, String header, String value)
+    private HttpResponse sendWithHeader(TokenSessions node, HttpRequest request, String header, String value)
             throws Exception {
         cluster.tokenSessions = node;
         var peer = RemoteAddress.create(InetAddress.ofLiteral("192.0.2.7"));
@@ -85,16 +85,16 @@ class TokenSessionsTest {
 
     private String logIn() throws Exception {
         var response =
-                call(alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
+                sendWithHeader(alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
         return response.getHeader("Set-Cookie").orElseThrow().value().split(";", 2)[0];
     }
 
     private int logOut(String cookie) throws Exception {
-        return call(alpha, HttpRequest.DELETE(SESSION_PATH), "Cookie", cookie).status().intValue();
+        return sendWithHeader(alpha, HttpRequest.DELETE(SESSION_PATH), "Cookie", cookie).status().intValue();
     }
 
     private int sessionHttpStatus(TokenSessions node, String cookie) throws Exception {
-        return call(node, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).status().intValue();
+        return sendWithHeader(node, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).status().intValue();
     }
 
     @Test
@@ -102,7 +102,7 @@ class TokenSessionsTest {
         var cookie = logIn();
         var body =
                 (HttpEntity.Strict)
-                        call(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).entity();
+                        sendWithHeader(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).entity();
         assertThat(body.getData().utf8String()).contains("2026-11-01T20:00:00Z");
 
         now = Instant.parse("2026-11-01T19:59:59Z");
@@ -123,7 +123,7 @@ class TokenSessionsTest {
     }
 
     @Test
-    void logoutAppliesOnEveryNodeAndSparesOtherSessions() throws Exception {
+    void logoutEndsOnlyThatSessionOnEveryNode() throws Exception {
         var cookie = logIn();
         var otherCookie = logIn();
 
@@ -139,7 +139,7 @@ class TokenSessionsTest {
     void restartedNodeEnforcesLogoutsBeforeReadingClusterLog() throws Exception {
         var cookie = logIn();
         logOut(cookie);
-        beta.sync();
+        beta.syncRevocations();
 
         assertThat(sessionHttpStatus(startNode("alpha", new FakeCluster()), cookie)).isEqualTo(401);
         assertThat(sessionHttpStatus(startNode("beta", new FakeCluster()), cookie)).isEqualTo(401);
@@ -150,12 +150,12 @@ class TokenSessionsTest {
         cluster.clusterVersion = 3;
         var cookie = logIn();
         assertThat(logOut(cookie)).isEqualTo(200);
-        alpha.sync();
+        alpha.syncRevocations();
         assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
         assertThat(cluster.state(Singletons.REVOKED_SESSIONS).sessions()).isEmpty();
 
         cluster.clusterVersion = 4;
-        startNode("alpha", cluster).sync();
+        startNode("alpha", cluster).syncRevocations();
 
         assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
     }
@@ -168,7 +168,7 @@ class TokenSessionsTest {
         assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
 
         Files.delete(blockingDirectory);
-        alpha.sync();
+        alpha.syncRevocations();
 
         assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
     }

@@ -70,7 +70,7 @@ class AlertMailTest {
     }
 
     @Test
-    void duplicateAlertKeepsMessageIdAndResolutionJoinsSameThread() throws Exception {
+    void duplicateAndResolvedAlertsStayInOriginalMailThread() throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
             var account = account(server.port(), Tls.OFF, "ops@example.org");
             var alert = alert(false, "Server alpha is lost", "No heartbeat.");
@@ -191,7 +191,7 @@ class AlertMailTest {
             assertThat(mail.isEncrypted()).isTrue();
             assertThat(
                             new String(
-                                    Base64.getDecoder().decode(mail.credentials()),
+                                    Base64.getDecoder().decode(mail.base64Credentials()),
                                     StandardCharsets.UTF_8))
                     .endsWith("\0belay\0secret");
         }

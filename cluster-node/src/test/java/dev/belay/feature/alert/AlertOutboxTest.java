@@ -79,7 +79,7 @@ class AlertOutboxTest {
     }
 
     @Test
-    void delaysResolvedAlertWhileProblemRecursAndDropsAlertOnReopen() {
+    void delaysResolutionIfProblemRecursAndDropsItIfAlertReopens() {
         transportAccepts = _ -> true;
         outbox.add(alert(Transition.RESOLVED, "brief"));
         outbox.add(alert(Transition.RESOLVED, "lasting"));

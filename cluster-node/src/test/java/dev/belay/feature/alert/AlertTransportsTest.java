@@ -72,7 +72,7 @@ class AlertTransportsTest {
 
     @Test
     void listOfDeliveredAlertsSurvivesRestart(@TempDir Path directory) {
-        new DeliveredAlerts(directory).write(List.of(ALERT));
+        new DeliveredAlerts(directory).writeAsync(List.of(ALERT));
         await().atMost(Duration.ofMinutes(1))
                 .until(new DeliveredAlerts(directory)::read, List.of(ALERT)::equals);
     }

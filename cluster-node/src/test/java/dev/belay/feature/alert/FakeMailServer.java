@@ -23,10 +23,10 @@ final class FakeMailServer implements AutoCloseable {
     /**
      * A received message.
      *
-     * @param credentials the Base64 credentials, or empty if the client did not authenticate
+     * @param base64Credentials the Base64 credentials, or empty if the client did not authenticate
      */
     record Mail(
-            boolean isEncrypted, String credentials, List<String> recipients, List<String> lines) {
+            boolean isEncrypted, String base64Credentials, List<String> recipients, List<String> lines) {
         String header(String name) {
             return lines.stream()
                     .takeWhile(line -> !line.isEmpty())
@@ -85,7 +85,7 @@ final class FakeMailServer implements AutoCloseable {
         var reader =
                 new BufferedReader(
                         new InputStreamReader(client.getInputStream(), StandardCharsets.UTF_8));
-        var credentials = "";
+        var base64Credentials = "";
         var recipients = new ArrayList<String>();
         for (var line = reader.readLine(); line != null; line = reader.readLine()) {
             switch (line.split("[ :]", 2)[0]) {
@@ -103,7 +103,7 @@ final class FakeMailServer implements AutoCloseable {
                     return;
                 }
                 case "AUTH" -> {
-                    credentials = line.substring("AUTH PLAIN ".length());
+                    base64Credentials = line.substring("AUTH PLAIN ".length());
                     sendLine(client, "235 welcome");
                 }
                 case "RCPT" -> {
@@ -123,7 +123,7 @@ final class FakeMailServer implements AutoCloseable {
                         lines.add(dataLine);
                     }
                     receivedMails.add(
-                            new Mail(isEncrypted, credentials, List.copyOf(recipients), lines));
+                            new Mail(isEncrypted, base64Credentials, List.copyOf(recipients), lines));
                     sendLine(client, "250 2.0.0 queued as 4711");
                 }
                 default -> sendLine(client, "250 ok");

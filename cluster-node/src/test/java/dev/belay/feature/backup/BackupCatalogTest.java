@@ -52,9 +52,9 @@ class BackupCatalogTest {
                                         FakeCluster.BETA,
                                         listingWithSnapshot("/s/web-2")));
 
-        assertThatThrownBy(() -> BackupCatalog.select(WEB, backups, "pre"))
+        assertThatThrownBy(() -> BackupCatalog.requireSingleMatch(WEB, backups, "pre"))
                 .hasMessageContaining("has 2 snapshots");
-        assertThat(BackupCatalog.select(WEB, backups, "/s/web-2/").servers())
+        assertThat(BackupCatalog.requireSingleMatch(WEB, backups, "/s/web-2/").servers())
                 .containsExactly(FakeCluster.BETA);
     }
 }

@@ -40,11 +40,11 @@ import org.junit.jupiter.api.Timeout;
 class DailyBackupsTest {
     private static final ActorTestKit TEST_KIT = ActorTestKit.create();
     private static final VmName WEB = new VmName("web");
-    private static final AuditRecord AUDIT_ENTRY =
+    private static final AuditRecord AUDIT_RECORD =
             new AuditRecord(FakeCluster.START_TIME, "root", "", "", "");
 
     /** The last progress line of a successful backup. */
-    private static final String SUCCESS_OUTPUT =
+    private static final String SUCCESS_PROGRESS_LINE =
             "{\"done\":true,\"server\":\"alpha\",\"folder\":\"/backup/web-1\"}\n";
 
     private final FakeCluster cluster = new FakeCluster();
@@ -53,7 +53,7 @@ class DailyBackupsTest {
 
     @BeforeEach
     void scheduleBackups() {
-        assertThat(cluster.request(WEB, new VmInput.Create(VmSpec.of(WEB, 64), true), AUDIT_ENTRY))
+        assertThat(cluster.request(WEB, new VmInput.Create(VmSpec.of(WEB, 64), true), AUDIT_RECORD))
                 .isCompleted();
         var schedule = new DailySchedule("/backup/", 7, 3, 0, "UTC");
         assertThat(
@@ -62,7 +62,7 @@ class DailyBackupsTest {
                                 new PlanBackups(WEB, Optional.of(schedule)),
                                 Optional.empty()))
                 .isCompleted();
-        cluster.streamOutput = Optional.of(SUCCESS_OUTPUT);
+        cluster.streamOutput = Optional.of(SUCCESS_PROGRESS_LINE);
     }
 
     @AfterAll
@@ -70,7 +70,7 @@ class DailyBackupsTest {
         TEST_KIT.shutdownTestKit();
     }
 
-    private BackupScheduler scheduler(boolean isLeader, Instant time) {
+    private BackupScheduler newScheduler(boolean isLeader, Instant time) {
         return new BackupScheduler(
                 cluster,
                 cluster,
@@ -84,19 +84,19 @@ class DailyBackupsTest {
         return cluster.state(Singletons.BACKUP_PLANS).find(WEB).orElseThrow();
     }
 
-    private List<Concern> backupProblems() {
+    private List<Concern> backupConcerns() {
         return HealthSummary.of(ClusterObserver.observe(cluster)).concerns().stream()
-                .filter(problem -> problem.kind() == Concern.Kind.BACKUP)
+                .filter(concern -> concern.kind() == Concern.Kind.BACKUP)
                 .toList();
     }
 
     @Test
     void onlyLeaderRunsBackupAndNeverRepeatsIt() throws InterruptedException {
-        scheduler(false, now).poll();
+        newScheduler(false, now).poll();
         assertThat(cluster.lastBackupParameters).isEmpty();
 
         cluster.backupPlansOverride = Optional.of(cluster.state(Singletons.BACKUP_PLANS));
-        var leader = scheduler(true, now);
+        var leader = newScheduler(true, now);
         leader.poll();
         assertThat(cluster.lastBackupParameters.orElseThrow().directory())
                 .matches("/backup/web-\\d{8}-\\d{6}");
@@ -105,7 +105,7 @@ class DailyBackupsTest {
         leader.poll();
         cluster.backupPlansOverride = Optional.empty();
         leader.poll();
-        scheduler(true, now).poll();
+        newScheduler(true, now).poll();
 
         assertThat(cluster.lastBackupParameters).isEmpty();
         assertThat(webPlan().lastSuccess().flatMap(BackupAttempt::directory))
@@ -116,35 +116,35 @@ class DailyBackupsTest {
     void reportsFailureUntilNextBackupSucceeds() throws InterruptedException {
         cluster.streamOutput =
                 Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
-        scheduler(true, now).poll();
-        assertThat(backupProblems())
+        newScheduler(true, now).poll();
+        assertThat(backupConcerns())
                 .singleElement()
-                .satisfies(problem -> {
-                    assertThat(problem.needsAttention()).isTrue();
-                    assertThat(problem.title()).contains("web", "failed");
-                    assertThat(problem.explanation()).startsWith("No space left on device.");
+                .satisfies(concern -> {
+                    assertThat(concern.needsAttention()).isTrue();
+                    assertThat(concern.title()).contains("web", "failed");
+                    assertThat(concern.explanation()).startsWith("No space left on device.");
                 });
 
-        cluster.streamOutput = Optional.of(SUCCESS_OUTPUT);
-        scheduler(true, now.plus(Duration.ofMinutes(5))).poll();
+        cluster.streamOutput = Optional.of(SUCCESS_PROGRESS_LINE);
+        newScheduler(true, now.plus(Duration.ofMinutes(5))).poll();
 
-        assertThat(backupProblems()).isEmpty();
+        assertThat(backupConcerns()).isEmpty();
     }
 
     @Test
     void stoppedVmIsSkippedAndReportedOverdue() throws InterruptedException {
-        scheduler(true, now.minus(Duration.ofDays(2))).poll();
-        assertThat(cluster.request(WEB, new VmInput.Stop(true), AUDIT_ENTRY)).isCompleted();
+        newScheduler(true, now.minus(Duration.ofDays(2))).poll();
+        assertThat(cluster.request(WEB, new VmInput.Stop(true), AUDIT_RECORD)).isCompleted();
         cluster.lastBackupParameters = Optional.empty();
 
-        scheduler(true, now).poll();
+        newScheduler(true, now).poll();
 
         assertThat(cluster.lastBackupParameters).isEmpty();
-        assertThat(backupProblems())
+        assertThat(backupConcerns())
                 .singleElement()
-                .satisfies(problem -> {
-                    assertThat(problem.title()).contains("web", "overdue");
-                    assertThat(problem.explanation()).contains("not running");
+                .satisfies(concern -> {
+                    assertThat(concern.title()).contains("web", "overdue");
+                    assertThat(concern.explanation()).contains("not running");
                 });
     }
 

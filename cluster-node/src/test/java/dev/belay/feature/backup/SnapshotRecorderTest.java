@@ -23,7 +23,7 @@ class SnapshotRecorderTest {
     void pendingSnapshotFailsAfterNodeRestart() {
         cluster.clusterVersion = ClusterVersion.NEWEST;
         var createCommand = new VmInput.Create(VmSpec.of(WEB, 64), false);
-        assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditEvent(createCommand)))
+        assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditRecord(createCommand)))
                 .isCompleted();
         var recorder = new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA);
         var _ =

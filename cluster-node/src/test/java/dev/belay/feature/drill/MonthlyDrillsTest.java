@@ -47,7 +47,7 @@ class MonthlyDrillsTest {
                     Clock.systemUTC());
 
     @BeforeEach
-    void scheduleAtNoon() {
+    void scheduleDrillsAtNoon() {
         cluster.isBetaReachable = true;
         cluster.betaStatus = "up";
         assertThat(

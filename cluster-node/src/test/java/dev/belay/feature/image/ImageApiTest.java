@@ -62,7 +62,7 @@ class ImageApiTest {
         assertThat(image.path("servers").toString()).isEqualTo("[\"alpha\"]");
         assertThat(image.path("lacking").toString())
                 .isEqualTo("[{\"server\":\"beta\",\"why\":\"not transferred yet\"}]");
-        assertThat(node.cluster.auditEntries.getLast().requestType()).isEqualTo("AddImage");
+        assertThat(node.cluster.auditRecords.getLast().requestType()).isEqualTo("AddImage");
     }
 
     @Test
@@ -156,7 +156,7 @@ class ImageApiTest {
     @Test
     void undoesRemovalWhenVmIsCreatedFromImageConcurrently() {
         addImage("win.iso");
-        var db =
+        var dbSpec =
                 VmSpec.of(new VmName("db"), 64)
                         .withCdroms(
                                 List.of(
@@ -164,7 +164,7 @@ class ImageApiTest {
                                                 "cd",
                                                 Optional.of("win.iso@" + CHECKSUM + ".iso"))));
         node.cluster.beforeImageRemoval =
-                () -> node.cluster.deliver(db.name(), new VmInput.Create(db, false));
+                () -> node.cluster.deliver(dbSpec.name(), new VmInput.Create(dbSpec, false));
 
         assertProblem(
                 node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""),
@@ -220,7 +220,7 @@ class ImageApiTest {
         addImage("debian");
         assertProblem(addImage("debian"), 409, "conflict", "'debian'", "already exists");
 
-        node.cluster.imageStatusByServer = java.util.Map.of(FakeCluster.BETA, java.util.Map.of());
+        node.cluster.imageProblemsByServer = java.util.Map.of(FakeCluster.BETA, java.util.Map.of());
 
         assertThat(addImage("debian").status()).isEqualTo(200);
     }

@@ -119,7 +119,7 @@ class ImageDownloadTest {
     }
 
     @Test
-    void allowLocalDoesNotCoverRedirectToOtherPort() throws IOException {
+    void refusesRedirectToOtherLocalPortDespiteAllowLocal() throws IOException {
         var host = startServer(HttpServer.create());
         redirectTarget = "http://" + startServer(HttpServer.create());
 
@@ -138,7 +138,7 @@ class ImageDownloadTest {
     }
 
     @Test
-    void httpsVerifiesHostNameAndRefusesRedirectToHttp() throws Exception {
+    void verifiesTlsHostNameAndRefusesRedirectToHttp() throws Exception {
         var server = HttpsServer.create();
         server.setHttpsConfigurator(
                 new HttpsConfigurator(

@@ -211,7 +211,7 @@ class ImageTransferTest {
      */
     @Test
     void downloadFromOwnApiIsRefusedAndNeverAuthenticatedAsRoot() {
-        node.invite("ada");
+        node.inviteViewer("ada");
         var url = node.uri() + "/api/v1/users";
 
         assertThat(addWithCli(url)).contains("exit 1", "loopback");

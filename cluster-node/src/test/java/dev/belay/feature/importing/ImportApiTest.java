@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.http.TestNode;
-import dev.belay.importer.Exports;
+import dev.belay.importer.ExportWriter;
 import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
@@ -49,14 +49,14 @@ class ImportApiTest {
     @TempDir Path dir;
     private ToLongFunction<Path> freeSpace = _ -> Long.MAX_VALUE;
     private ImportStagingArea staging;
-    private Path importDirectory;
+    private Path stagingDirectory;
     private TestNode node;
-    private Exports exportWriter;
+    private ExportWriter exportWriter;
 
     @BeforeEach
     void start() throws IOException {
         var settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
-        importDirectory = ImportedDisks.of(settings).root();
+        stagingDirectory = ImportedDisks.of(settings).root();
         staging =
                 new ImportStagingArea(
                         settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
@@ -65,7 +65,7 @@ class ImportApiTest {
         new Random(1).nextBytes(bytes);
         Arrays.fill(bytes, 6 * MIB, 11 * MIB, (byte) 0);
         exportWriter =
-                new Exports(
+                new ExportWriter(
                         dir.resolve("source"),
                         Files.write(dir.resolve("disk"), bytes),
                         "Web Server",
@@ -97,10 +97,10 @@ class ImportApiTest {
     }
 
     private List<Path> stagedFiles() throws IOException {
-        return listFiles(importDirectory);
+        return listFiles(stagingDirectory);
     }
 
-    private List<String> sourceChecksums() throws IOException {
+    private List<String> exportChecksums() throws IOException {
         var checksums = new ArrayList<String>();
         for (var file : listFiles(exportWriter.directory())) {
             checksums.add(file + DigestUtils.sha256Hex(Files.readAllBytes(file)));
@@ -114,7 +114,7 @@ class ImportApiTest {
         assertThat(stagedFiles()).isEmpty();
     }
 
-    private static void truncate(Path file) throws IOException {
+    private static void truncateToHalfSize(Path file) throws IOException {
         try (var handle = new RandomAccessFile(file.toFile(), "rw")) {
             handle.setLength(handle.length() / 2);
         }
@@ -122,9 +122,9 @@ class ImportApiTest {
 
     @ParameterizedTest
     @EnumSource
-    void everyFormatYieldsSameDiskWithoutChangingSource(Exports.Format format) throws IOException {
+    void importsSameDiskFromEveryFormatWithoutChangingExport(ExportWriter.Format format) throws IOException {
         var path = exportWriter.write(format);
-        var originalChecksums = sourceChecksums();
+        var originalChecksums = exportChecksums();
 
         assertThat(runImport(path)).contains("\"done\":true");
 
@@ -134,8 +134,8 @@ class ImportApiTest {
         assertThat(spec.disks().getFirst().sizeMiB()).isEqualTo(12);
         assertThat(stagedFiles())
                 .containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
-        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.disk())).isEqualTo(-1);
-        assertThat(sourceChecksums()).isEqualTo(originalChecksums);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.sourceDisk())).isEqualTo(-1);
+        assertThat(exportChecksums()).isEqualTo(originalChecksums);
     }
 
     @ParameterizedTest
@@ -150,9 +150,9 @@ class ImportApiTest {
         "PROXMOX, vm-100-disk-0.raw",
         "LIBVIRT, base.qcow2"
     })
-    void refusesTruncatedFile(Exports.Format format, String file) throws IOException {
+    void refusesTruncatedFile(ExportWriter.Format format, String file) throws IOException {
         var path = exportWriter.write(format);
-        truncate(exportWriter.directory().resolve(file));
+        truncateToHalfSize(exportWriter.directory().resolve(file));
 
         assertRefused(path, Path.of(file).getFileName().toString(), " it again");
     }
@@ -161,11 +161,11 @@ class ImportApiTest {
     void refusesTruncatedExtentOfSplitVmdk() throws IOException {
         Files.createDirectories(exportWriter.directory());
         var vmdk = exportWriter.directory().resolve("split.vmdk").toString();
-        try (var rawDisk = new RandomAccessFile(exportWriter.disk().toFile(), "rw")) {
+        try (var rawDisk = new RandomAccessFile(exportWriter.sourceDisk().toFile(), "rw")) {
             rawDisk.seek(2L << 30);
             rawDisk.write("x".repeat(2 * MIB).getBytes(StandardCharsets.US_ASCII));
         }
-        Exports.runQemuImg(
+        ExportWriter.runQemuImg(
                 "convert",
                 "-f",
                 "raw",
@@ -173,9 +173,9 @@ class ImportApiTest {
                 "vmdk",
                 "-o",
                 "subformat=twoGbMaxExtentSparse",
-                exportWriter.disk().toString(),
+                exportWriter.sourceDisk().toString(),
                 vmdk);
-        truncate(exportWriter.directory().resolve("split-s002.vmdk"));
+        truncateToHalfSize(exportWriter.directory().resolve("split-s002.vmdk"));
 
         assertRefused(
                 Files.write(
@@ -185,8 +185,8 @@ class ImportApiTest {
     }
 
     @Test
-    void twoDisksThatResolveToOneFileAreRefused() throws IOException {
-        var configFile = exportWriter.write(Exports.Format.PROXMOX);
+    void refusesTwoDisksThatResolveToSameFile() throws IOException {
+        var configFile = exportWriter.write(ExportWriter.Format.PROXMOX);
         Files.writeString(configFile, "virtio1: other:vm-100-disk-0\n", StandardOpenOption.APPEND);
 
         assertRefused(configFile, "both resolve to", "--disk");
@@ -199,7 +199,7 @@ class ImportApiTest {
         return postImport("", path, extraFields).raw().body();
     }
 
-    private void runShellInExport(String script) {
+    private void runShellInExportDirectory(String script) {
         var command = "cd " + exportWriter.directory() + "; img=$BELAY_QEMU_IMG; " + script;
         var result = Tool.run(Duration.ofMinutes(1), List.of("sh", "-ec", command));
         assertThat(result.isSuccess()).as(result.output()).isTrue();
@@ -207,13 +207,13 @@ class ImportApiTest {
 
     private void assertImported(String response) throws IOException {
         assertThat(response).contains("\"done\":true", "\"totalBytes\"");
-        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.disk())).isEqualTo(-1);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.sourceDisk())).isEqualTo(-1);
     }
 
     @Test
     void refusesVmdkDescriptorThatSharesDataFileWithAnotherDisk() throws IOException {
-        var vmx = exportWriter.write(Exports.Format.VMX);
-        runShellInExport(
+        var vmx = exportWriter.write(ExportWriter.Format.VMX);
+        runShellInExportDirectory(
                 "cp base.vmdk b.vmdk; printf 'sata0:0.present=true\\nsata0:0.fileName=b.vmdk' >>vm.vmx");
 
         assertRefused(vmx, "both resolve to", "base-flat.vmdk");
@@ -226,7 +226,7 @@ class ImportApiTest {
         "LIBVIRT, vda, base.qcow2, top.qcow2"
     })
     void refusesDiskOverrideThatWouldSkipSnapshot(
-            Exports.Format format, String disk, String base, String top) throws IOException {
+            ExportWriter.Format format, String disk, String base, String top) throws IOException {
         assertThat(runImportWithDiskOverride(exportWriter.write(format), disk, base))
                 .contains(top + " would be left out");
         assertThat(stagedFiles()).isEmpty();
@@ -234,20 +234,20 @@ class ImportApiTest {
 
     @Test
     void warnsWhenBaseDiskReplacesMissingSnapshot() throws IOException {
-        var vmx = exportWriter.write(Exports.Format.VMX);
-        runShellInExport("rm base-000001.vmdk");
+        var vmx = exportWriter.write(ExportWriter.Format.VMX);
+        runShellInExportDirectory("rm base-000001.vmdk");
 
         assertThat(runImportWithDiskOverride(vmx, "scsi0:0", "base.vmdk"))
                 .contains("\"done\":true", "snapshot 'base-000001.vmdk'");
     }
 
     @Test
-    void doesNotTreatContainerFormatAsRawDisk() throws IOException {
+    void doesNotTreatQcow2OrGzipFileAsRawDisk() throws IOException {
         var xml =
                 Files.write(
-                        exportWriter.write(Exports.Format.LIBVIRT),
+                        exportWriter.write(ExportWriter.Format.LIBVIRT),
                         exportWriter.descriptions("/dev/vg/a").libvirt());
-        runShellInExport("cp base.qcow2 a; echo data | gzip >a.gz");
+        runShellInExportDirectory("cp base.qcow2 a; echo data | gzip >a.gz");
 
         assertRefused(xml, "a qcow2 image");
         assertThat(runImportWithDiskOverride(xml, "vda", "a.gz")).contains("compressed", "gunzip");
@@ -270,15 +270,15 @@ class ImportApiTest {
                     """)
     void refusesSourceThatWouldBeMisread(String damageScript, String expectedError)
             throws IOException {
-        var vmx = exportWriter.write(Exports.Format.VMX);
-        runShellInExport(damageScript);
+        var vmx = exportWriter.write(ExportWriter.Format.VMX);
+        runShellInExportDirectory(damageScript);
 
         assertRefused(vmx, expectedError);
     }
 
     private Path repackOva(String script) throws IOException {
-        var ova = exportWriter.write(Exports.Format.OVA);
-        runShellInExport("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
+        var ova = exportWriter.write(ExportWriter.Format.OVA);
+        runShellInExportDirectory("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
         return ova;
     }
 
@@ -299,7 +299,7 @@ class ImportApiTest {
     @Test
     void repackedXvaYieldsSameDisk() throws IOException {
         var xva = exportWriter.writeXva(out -> out, ".xxhash");
-        runShellInExport("tar xf vm.xva; tar --sort=name -cf vm.xva ./ova.xml ./Ref*");
+        runShellInExportDirectory("tar xf vm.xva; tar --sort=name -cf vm.xva ./ova.xml ./Ref*");
 
         assertImported(runImport(xva));
     }
@@ -324,30 +324,30 @@ class ImportApiTest {
 
     @Test
     void warnsWhenDiskIsPartitionedFor4kSectors() throws IOException {
-        try (var rawDisk = new RandomAccessFile(exportWriter.disk().toFile(), "rw")) {
+        try (var rawDisk = new RandomAccessFile(exportWriter.sourceDisk().toFile(), "rw")) {
             rawDisk.seek(4096);
             rawDisk.writeBytes("EFI PART");
         }
 
-        assertThat(runImport(exportWriter.write(Exports.Format.XVA)))
+        assertThat(runImport(exportWriter.write(ExportWriter.Format.XVA)))
                 .contains("partitioned for 4 KiB");
     }
 
     @Test
     void shortRunsOfZerosDoNotBecomeHoles() throws IOException {
-        var configFile = exportWriter.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(ExportWriter.Format.PROXMOX);
         Files.writeString(
                 configFile.resolveSibling("vm-100-disk-0.raw"),
                 ("x" + "\0".repeat(8191)).repeat(1536));
         runImport(configFile);
 
-        runShellInExport(
+        runShellInExportDirectory(
                 "test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
     }
 
     @Test
     void importWaitsWhileOtherDiskJobsFillQueue() throws IOException {
-        var configFile = exportWriter.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(ExportWriter.Format.PROXMOX);
         CompletableFuture<String> response;
         try (var _ = staging.bulkQueue().acquire(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
                 var _ =
@@ -382,12 +382,12 @@ class ImportApiTest {
                     return Long.MAX_VALUE;
                 };
 
-        assertImported(runImport(exportWriter.write(Exports.Format.PROXMOX)));
+        assertImported(runImport(exportWriter.write(ExportWriter.Format.PROXMOX)));
     }
 
     @Test
     void refusesWrongChecksum() throws IOException {
-        var ovf = exportWriter.write(Exports.Format.OVF);
+        var ovf = exportWriter.write(ExportWriter.Format.OVF);
         Files.writeString(ovf.resolveSibling("vm.mf"), "SHA1(disk.vmdk.gz)= " + "0".repeat(40));
 
         assertRefused(ovf, "disk.vmdk.gz does not match its SHA-1 checksum");
@@ -395,7 +395,7 @@ class ImportApiTest {
 
     @ParameterizedTest
     @CsvSource({"VMX, base.vmdk", "HYPER_V, Virtual Hard Disks/c.vhdx", "LIBVIRT, base.qcow2"})
-    void refusesMissingParentDisk(Exports.Format format, String parent) throws IOException {
+    void refusesMissingParentDisk(ExportWriter.Format format, String parent) throws IOException {
         var path = exportWriter.write(format);
         Files.delete(exportWriter.directory().resolve(parent));
 
@@ -404,8 +404,8 @@ class ImportApiTest {
 
     @Test
     void refusesHyperVCheckpointWithMismatchedParent() throws IOException {
-        var path = exportWriter.write(Exports.Format.HYPER_V);
-        Exports.runQemuImg(
+        var path = exportWriter.write(ExportWriter.Format.HYPER_V);
+        ExportWriter.runQemuImg(
                 "create",
                 "-f",
                 "vhdx",
@@ -417,15 +417,15 @@ class ImportApiTest {
 
     @Test
     void refusesExtentOrParentOutsideDirectory() throws IOException {
-        var vmx = exportWriter.write(Exports.Format.VMX);
+        var vmx = exportWriter.write(ExportWriter.Format.VMX);
         var base = vmx.resolveSibling("base.vmdk");
         Files.writeString(
                 base,
-                Files.readString(base).replace("base-flat.vmdk", exportWriter.disk().toString()));
-        assertRefused(vmx, exportWriter.disk().toString(), "not a regular file inside");
+                Files.readString(base).replace("base-flat.vmdk", exportWriter.sourceDisk().toString()));
+        assertRefused(vmx, exportWriter.sourceDisk().toString(), "not a regular file inside");
 
-        var xml = exportWriter.write(Exports.Format.LIBVIRT);
-        Exports.runQemuImg(
+        var xml = exportWriter.write(ExportWriter.Format.LIBVIRT);
+        ExportWriter.runQemuImg(
                 "rebase",
                 "-u",
                 "-F",
@@ -438,9 +438,9 @@ class ImportApiTest {
 
     @Test
     void treatsImageHeaderInRawDiskAsData() throws IOException {
-        var configFile = exportWriter.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(ExportWriter.Format.PROXMOX);
         var rawDisk = configFile.resolveSibling("vm-100-disk-0.raw");
-        Exports.runQemuImg(
+        ExportWriter.runQemuImg(
                 "create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", rawDisk.toString(), "12M");
         try (var handle = new RandomAccessFile(rawDisk.toFile(), "rw")) {
             handle.setLength(12 * MIB);
@@ -453,18 +453,18 @@ class ImportApiTest {
 
     @Test
     void refusesDiskWhoseUnpackedSizeExceedsFreeSpace() throws IOException {
-        Files.write(exportWriter.disk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
+        Files.write(exportWriter.sourceDisk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
         freeSpace = _ -> (1L << 30) + 32 * MIB;
-        assertRefused(exportWriter.write(Exports.Format.OVA), "need 64 MiB", "Free up space");
+        assertRefused(exportWriter.write(ExportWriter.Format.OVA), "need 64 MiB", "Free up space");
 
         // An XVA's size is unknown until it is unpacked.
         freeSpace = path -> path.toFile().list().length == 0 ? 2L << 30 : 0;
-        assertRefused(exportWriter.write(Exports.Format.XVA), "not completely unpacked");
+        assertRefused(exportWriter.write(ExportWriter.Format.XVA), "not completely unpacked");
     }
 
     @Test
     void refusesUnknownNetworkOrDuplicateNameBeforeCopying() throws IOException {
-        var configFile = exportWriter.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(ExportWriter.Format.PROXMOX);
 
         var response = postImport("", configFile, "");
         assertThat(response.status()).isEqualTo(422);
@@ -477,7 +477,7 @@ class ImportApiTest {
 
     @Test
     void dryRunCopiesNothingAndOnlyWarnsAboutMissingDisk() throws IOException {
-        var configFile = exportWriter.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(ExportWriter.Format.PROXMOX);
         Files.delete(configFile.resolveSibling("vm-100-disk-0.raw"));
 
         var vm =
@@ -493,7 +493,7 @@ class ImportApiTest {
                                         "",
                                         configFile,
                                         ", \"networks\": [\"br0\"], \"disks\": [\"virtio0=%s\"]"
-                                                .formatted(exportWriter.disk()))
+                                                .formatted(exportWriter.sourceDisk()))
                                 .raw()
                                 .body())
                 .contains("\"done\":true");
@@ -501,7 +501,7 @@ class ImportApiTest {
 
     @Test
     void removesUnreferencedFilesAfterGracePeriod() throws IOException {
-        runImport(exportWriter.write(Exports.Format.PROXMOX));
+        runImport(exportWriter.write(ExportWriter.Format.PROXMOX));
         var referencedFiles = List.of(stagedFiles().getFirst().toString());
         long laterNanos = 2 * ImportStagingArea.CLEANUP_GRACE_PERIOD.toNanos();
 

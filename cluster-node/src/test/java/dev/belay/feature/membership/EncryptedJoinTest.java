@@ -41,7 +41,7 @@ class EncryptedJoinTest {
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "join-port");
     private final HttpClient client =
             HttpClient.newBuilder()
-                    .sslContext(ClientTls.pinnedToIfPresent(Optional.empty()))
+                    .sslContext(ClientTls.pinnedOrTrustingAll(Optional.empty()))
                     .build();
 
     @TempDir private Path directory;

@@ -28,7 +28,7 @@ class ServerApiTest {
     }
 
     @Test
-    void reportsFailoverAsDisarmedUntilEnabledAgain() {
+    void reportsFailoverAsDisarmedUntilRearmed() {
         assertThat(node.get("/api/v1/disarm").body().toString())
                 .isEqualTo(
                         "{\"disarmed\":false,\"since\":null,\"until\":null,\"by\":null,\"reason\":null,\"leftSeconds\":null}");
@@ -184,7 +184,7 @@ class ServerApiTest {
     void disarmedClusterDoesNotFailOverVm() {
         node.createVm("web");
         disarm("{\"forSeconds\": 60, \"reason\": \"x\"}");
-        node.cluster.executesActions = false;
+        node.cluster.shouldExecuteActions = false;
         node.cluster.failOverFromAlpha(new VmName("web"));
 
         assertThat(node.get("/api/v1/vms/web").body().path("primary").isNull()).isTrue();

@@ -43,8 +43,8 @@ class MonitoringFilesTest {
                 .collect(Collectors.toSet());
     }
 
-    private static List<String> promQlExpressions(JsonNode file) {
-        return file.findValuesAsText("expr");
+    private static List<String> promQlExpressions(JsonNode document) {
+        return document.findValuesAsText("expr");
     }
 
     private void assertMetricsExported(List<String> expressions) {

@@ -70,13 +70,13 @@ class OverviewApiTest {
      * The field "fates" lists the predicted outcome for each VM. BOOTS means that the VM restarts.
      */
     @Test
-    void whatIfPredictsFailoverAndRejectsUnknownServer() {
+    void forecastsFailoverAndRejectsUnknownServer() {
         node.createVm("web");
 
-        var prediction = node.get("/api/v1/servers/alpha/what-if").body().at("/fates/0");
+        var forecast = node.get("/api/v1/servers/alpha/what-if").body().at("/fates/0");
 
-        assertThat(prediction.path("outcome").asText()).isEqualTo("BOOTS");
-        assertThat(prediction.path("server").asText()).isEqualTo("beta");
+        assertThat(forecast.path("outcome").asText()).isEqualTo("BOOTS");
+        assertThat(forecast.path("server").asText()).isEqualTo("beta");
         assertThat(node.cluster.vms()).as("the forecast changes nothing").hasSize(1);
         assertProblem(node.get("/api/v1/servers/omega/what-if"), 404, "server-not-found", "omega");
     }

@@ -72,7 +72,7 @@ class GuestApiTest {
     }
 
     @Test
-    void consoleStreamsOutputAndAcceptsInput() throws Exception {
+    void streamsConsoleOutputAndAcceptsInput() throws Exception {
         var listener = new RecordingListener();
         var socket = openWebSocket("/console/stream", listener);
 
@@ -111,7 +111,7 @@ class GuestApiTest {
 
     /** The specification in the backup directory must be sufficient to recreate the VM. */
     @Test
-    void backupStreamsProgressAndStoresValidSpec() {
+    void streamsBackupProgressAndStoresValidSpec() {
         node.cluster.streamOutput = Optional.of("{\"done\":true}\n");
 
         var response = node.post(VM_PATH + "/backup?to=/backup&keep=7");

@@ -247,7 +247,7 @@ class HardwareApiTest {
     }
 
     @Test
-    void readsStoredSpecWithoutSlotsAndCpuFlags() throws IOException {
+    void readsStoredSpecThatPredatesSlotsAndCpuFlags() throws IOException {
         createStoppedVm("");
         var spec = node.cluster.vms().getFirst().vm().spec();
         ObjectNode storedJson = StoredJson.MAPPER.valueToTree(spec);

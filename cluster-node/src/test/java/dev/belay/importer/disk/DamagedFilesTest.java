@@ -3,7 +3,7 @@ package dev.belay.importer.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.importer.Exports;
+import dev.belay.importer.ExportWriter;
 import dev.belay.importer.ImportException;
 import dev.belay.importer.TestVmDescriptions;
 import dev.belay.importer.VhdxWriter;
@@ -45,7 +45,7 @@ class DamagedFilesTest {
      * Writes a raw disk in which each MiB is all zeros, all random data, or zeros with a few random
      * sectors.
      */
-    private Path randomDisk(String name, Random random, int mebibytes) throws IOException {
+    private Path writeRandomDisk(String name, Random random, int mebibytes) throws IOException {
         var bytes = new byte[mebibytes * MIB];
         for (int block = 0; block < mebibytes; block++) {
             var noise =
@@ -83,16 +83,16 @@ class DamagedFilesTest {
         return rawDisk;
     }
 
-    private Exports exportWriter(Path disk) {
-        return new Exports(dir.resolve("export"), disk, "web", "52:54:00:00:00:01", false);
+    private ExportWriter exportWriter(Path disk) {
+        return new ExportWriter(dir.resolve("export"), disk, "web", "52:54:00:00:00:01", false);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3})
     void applyingCheckpointToParentYieldsNewerDisk(int seed) throws IOException {
         var random = new Random(seed);
-        var before = randomDisk("before", random, 8);
-        var after = randomDisk("after", random, 8);
+        var before = writeRandomDisk("before", random, 8);
+        var after = writeRandomDisk("after", random, 8);
 
         applyCheckpoint(writeCheckpoint(before, after), before);
 
@@ -102,9 +102,9 @@ class DamagedFilesTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
     void extractsXvaDiskWithEachCompressionAndChecksum(int variant) throws IOException {
-        var disk = randomDisk("disk", new Random(variant), 8);
+        var disk = writeRandomDisk("disk", new Random(variant), 8);
         var compression =
-                List.<Exports.Compression>of(
+                List.<ExportWriter.Compression>of(
                                 out -> out, GZIPOutputStream::new, ZstdCompressorOutputStream::new)
                         .get(variant);
 
@@ -118,7 +118,7 @@ class DamagedFilesTest {
     void readsOrRejectsDamagedCheckpointWithoutCrashing() throws IOException {
         var random = new Random(4);
         var checkpoint =
-                writeCheckpoint(randomDisk("before", random, 4), randomDisk("after", random, 4));
+                writeCheckpoint(writeRandomDisk("before", random, 4), writeRandomDisk("after", random, 4));
         var structureOffsets =
                 List.of(
                         64 << 10,
@@ -162,7 +162,7 @@ class DamagedFilesTest {
     @Test
     void rejectsDamagedXvaUnlessDiskDataIsIntact() throws IOException {
         var random = new Random(5);
-        var disk = randomDisk("disk", random, 3);
+        var disk = writeRandomDisk("disk", random, 3);
         var xva = exportWriter(disk).writeXva(out -> out, ".xxhash");
         var original = Files.readAllBytes(xva);
         for (int round = 0; round < ROUNDS; round++) {
@@ -208,7 +208,7 @@ class DamagedFilesTest {
                 "SHA1(a (1).ovf)= %s\r\nSHA256(b.vmdk) = %s\n"
                         .formatted("A".repeat(40), "b".repeat(64));
         assertThat(FileChecksum.parseManifest(manifest))
-                .containsEntry("a (1).ovf", new FileChecksum.ExpectedDigest("1", "a".repeat(40)))
+                .containsEntry("a (1).ovf", new FileChecksum.ExpectedChecksum("1", "a".repeat(40)))
                 .containsKey("b.vmdk");
         for (int round = 0; round < 10 * ROUNDS; round++) {
             var text = new StringBuilder(manifest);

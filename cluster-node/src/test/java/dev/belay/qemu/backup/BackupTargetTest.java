@@ -22,7 +22,7 @@ class BackupTargetTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final BackupTarget.Mount ROOT_MOUNT =
             new BackupTarget.Mount("/", "ext4 /dev/sda1");
-    private static final BackupTarget.Mount OTHER_DEVICE =
+    private static final BackupTarget.Mount OTHER_DEVICE_MOUNT =
             new BackupTarget.Mount("/backup", "ext4 /dev/sdc1");
 
     @TempDir private Path target;
@@ -64,10 +64,10 @@ class BackupTargetTest {
 
     @Test
     void rejectsNewDeviceOnSameServerUnlessItHoldsLastBackup() throws IOException {
-        assertThat(mountProblem(OTHER_DEVICE, ALPHA).orElseThrow()).contains("/dev/sdc1");
-        assertThat(mountProblem(OTHER_DEVICE, BRAVO)).isEmpty();
+        assertThat(mountProblem(OTHER_DEVICE_MOUNT, ALPHA).orElseThrow()).contains("/dev/sdc1");
+        assertThat(mountProblem(OTHER_DEVICE_MOUNT, BRAVO)).isEmpty();
         Files.createDirectory(target.resolve("last"));
-        assertThat(mountProblem(OTHER_DEVICE, ALPHA)).isEmpty();
+        assertThat(mountProblem(OTHER_DEVICE_MOUNT, ALPHA)).isEmpty();
     }
 
     @Test

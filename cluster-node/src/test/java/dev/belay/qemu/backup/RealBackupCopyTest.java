@@ -92,12 +92,12 @@ class RealBackupCopyTest {
                                         "-f",
                                         "raw",
                                         disk.toString(),
-                                        writer.path() + "/root.qcow2"))
+                                        writer.finalPath() + "/root.qcow2"))
                         .run();
         assertThat(comparison.output()).isEqualTo("Images are identical.\n");
-        assertThat(writer.path().toFile().list())
+        assertThat(writer.finalPath().toFile().list())
                 .containsOnly("root.qcow2", "vm.json", "backup.json");
-        return new BackupDirectory(writer.path());
+        return new BackupDirectory(writer.finalPath());
     }
 
     @Test
@@ -137,7 +137,7 @@ class RealBackupCopyTest {
                 new BackupJob(
                         new BackupParameters(
                                 dir.resolve("web-1").toString(), TestBackups.SPEC, 0, Set.of()),
-                        new BackupJob.Offline(
+                        new BackupJob.OfflineDisks(
                                 new ServerName("alpha"),
                                 VmSpec.of(new VmName("web"), 64),
                                 DiskHistory.HAS_RUN),
@@ -151,7 +151,7 @@ class RealBackupCopyTest {
                                 queue,
                                 RemovalGuard.NONE,
                                 () -> {})
-                        .progressLines()) {
+                        .progressChannel()) {
             assertThat(progress.read()).asString().contains("waitingFor", "resyncs");
             occupiedSlots.forEach(BulkQueue.Slot::close);
             var output = new ByteArrayOutputStream();
@@ -164,11 +164,11 @@ class RealBackupCopyTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 600_000})
-    void fallsBackToFullBackupWhenPreviousBackupIsDamaged(int offset) throws IOException {
+    void fallsBackToFullBackupWhenPreviousBackupIsDamaged(int damagedOffset) throws IOException {
         putRandomBlock(0, 1_000_000);
         try (var image =
                 new RandomAccessFile(backUpAndVerify(8 * MIB).path() + "/root.qcow2", "rw")) {
-            image.seek(offset);
+            image.seek(damagedOffset);
             image.writeLong(1);
         }
         var manifest = backUpAndVerify(8 * MIB).manifest().orElseThrow();

@@ -30,7 +30,7 @@ class BulkQueueTest {
     }
 
     @Test
-    void moreImportantJobsGetUpToTwoExtraSlots() {
+    void grantsUpToTwoExtraSlotsForHigherUrgencyOrPriority() {
         startOrThrow(Urgency.BACKGROUND, 0, "a");
         startOrThrow(Urgency.BACKGROUND, 0, "b");
         startOrThrow(Urgency.BACKGROUND, 1, "c");

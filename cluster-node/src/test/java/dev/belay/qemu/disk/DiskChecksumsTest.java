@@ -65,7 +65,7 @@ class DiskChecksumsTest {
     private static DiskChecksums.PeerHashReader hashReader(DiskChecksums checksums) {
         return (offset, length) -> {
             var bytes = new byte[length];
-            checksums.bytes().get(offset, bytes);
+            checksums.concatenatedHashes().get(offset, bytes);
             return bytes;
         };
     }
@@ -182,7 +182,7 @@ class DiskChecksumsTest {
 
         assertThat(
                         DiskChecksums.of(Files.write(dir.resolve("local"), bytes), 5, (_, _) -> {})
-                                .bytes())
+                                .concatenatedHashes())
                 .isEqualTo(ByteBuffer.wrap(md5.digest(bytes)));
     }
 

@@ -144,7 +144,7 @@ class DiskCopyAfterRebootTest {
     }
 
     @Test
-    void legacyBaseMarkerIsValidOnlyUntilReboot() throws IOException {
+    void baseEpochInLegacyFormatIsValidOnlyUntilReboot() throws IOException {
         var legacyMarker =
                 "{\"epoch\": {\"value\": 8}, \"boot\": \"%s\"}".formatted(HostBoot.currentId());
         Files.writeString(diskCopies.paths().resyncBaseFile(VM), legacyMarker);

@@ -36,7 +36,7 @@ class DiskCopyInventoryTest {
             """;
 
     @Test
-    void vmCanStartAfterRemovalOfDiskThatHasOverlays(@TempDir Path dir) throws IOException {
+    void vmStartsAfterDiskWithOverlaysIsRemoved(@TempDir Path dir) throws IOException {
         var settings =
                 QemuSettingsBuilder.builder(FormerVmDisksTest.settings(dir))
                         .qemuImg(TestProgram.writeScript(dir.resolve("fake-img"), FAKE_QEMU_IMG))

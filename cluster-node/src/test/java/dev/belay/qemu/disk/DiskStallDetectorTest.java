@@ -21,7 +21,7 @@ class DiskStallDetectorTest {
 
     @TempDir Path directory;
 
-    private final AtomicBoolean isDetectorNeeded = new AtomicBoolean(true);
+    private final AtomicBoolean isDiskInUse = new AtomicBoolean(true);
     private final AtomicBoolean isStalled = new AtomicBoolean();
     private final AtomicInteger reportCount = new AtomicInteger();
     private DiskStallDetector detector;
@@ -32,7 +32,7 @@ class DiskStallDetectorTest {
                 new DiskStallDetector(
                         directory,
                         DiskStallDetector.Threshold.within(Duration.ofSeconds(1)),
-                        isDetectorNeeded::get,
+                        isDiskInUse::get,
                         stalled -> {
                             isStalled.set(stalled);
                             reportCount.incrementAndGet();
@@ -41,7 +41,7 @@ class DiskStallDetectorTest {
 
     @AfterEach
     void tearDown() {
-        isDetectorNeeded.set(false);
+        isDiskInUse.set(false);
     }
 
     @Test
@@ -58,14 +58,14 @@ class DiskStallDetectorTest {
     }
 
     @Test
-    void restartsWhenNeededAgain() throws Exception {
+    void restartsWhenDiskIsInUseAgain() throws Exception {
         detector.start();
         await().atMost(TIMEOUT).until(() -> reportCount.get() > 1);
-        isDetectorNeeded.set(false);
+        isDiskInUse.set(false);
         await().atMost(TIMEOUT).until(() -> haveReportsStopped());
         Files.delete(directory.resolve(DiskStallDetector.PROBE_FILE));
 
-        isDetectorNeeded.set(true);
+        isDiskInUse.set(true);
         detector.start();
         await().atMost(TIMEOUT)
                 .until(() -> Files.exists(directory.resolve(DiskStallDetector.PROBE_FILE)));

@@ -109,7 +109,7 @@ class PreviousClusterDisksTest {
 
     @Test
     void movesDisksAsideEvenIfMarkerIsUnreadable() throws IOException {
-        Files.writeString(paths.markerFile(VM), "{");
+        Files.writeString(paths.notReadyMarkerFile(VM), "{");
         diskCopies.moveAllAside();
         assertThat(previousClusterDirectory(1).resolve("root.raw")).hasContent("old");
     }

@@ -261,7 +261,7 @@ class RealDiskCopyFilesTest {
     }
 
     /** Starts the VM and writes the value to the first byte of its disk. */
-    private void simulateGuestRun(int value, DiskSpec disk) throws IOException {
+    private void startAndWriteFirstByte(int value, DiskSpec disk) throws IOException {
         diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
         diskCopies.markInUse(VM);
         try (var file =
@@ -287,7 +287,7 @@ class RealDiskCopyFilesTest {
 
     @Test
     void firstStartMovesAsideDisksOfFormerVmWithSameName() throws IOException {
-        simulateGuestRun(69, disk("a"));
+        startAndWriteFirstByte(69, disk("a"));
         var largerDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 2);
         diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, RECREATED_VM_HISTORY);
         assertThat(diskCopies.paths().diskFile(VM, largerDisk)).hasSize(2 * MIB);
@@ -297,7 +297,7 @@ class RealDiskCopyFilesTest {
 
     @Test
     void syncMovesAsideDisksOfFormerVmWithSameName() throws IOException {
-        simulateGuestRun(69, disk("a"));
+        startAndWriteFirstByte(69, disk("a"));
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
         assertThat(readByte(diskCopies.paths().diskFile(VM, disk("a")), 0)).isZero();
         assertThat(readByte(movedAsideFile(), 0)).isEqualTo(69);
@@ -323,7 +323,7 @@ class RealDiskCopyFilesTest {
      */
     @Test
     void movesAsideCopyCreatedByEarlierRelease() throws IOException {
-        simulateGuestRun(73, disk("a"));
+        startAndWriteFirstByte(73, disk("a"));
         Files.delete(dir.resolve("data/legs/web/since.json"));
         diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.HAS_RUN);
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
@@ -390,7 +390,7 @@ class RealDiskCopyFilesTest {
      */
     @Test
     void doesNotRecreateMissingDiskOfVmThatHasRun() throws IOException {
-        simulateGuestRun(70, disk("a"));
+        startAndWriteFirstByte(70, disk("a"));
         Files.delete(diskCopies.paths().diskFile(VM, disk("a")));
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
@@ -405,7 +405,7 @@ class RealDiskCopyFilesTest {
      */
     @Test
     void keepsDiskWhenFirstStartMayHaveSucceeded() throws IOException {
-        simulateGuestRun(72, disk("a"));
+        startAndWriteFirstByte(72, disk("a"));
         diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, DiskHistory.NONE);
         assertThat(readByte(diskCopies.paths().diskFile(VM, disk("a")), 0)).isEqualTo(72);
     }
@@ -535,7 +535,7 @@ class RealDiskCopyFilesTest {
 
     @Test
     void createsAddedDiskAndKeepsExistingDisks() throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH, HISTORY_WITH_ADDED_DISK);
         assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
         assertThat(firstByte(DATA_DISK)).isZero();
@@ -557,7 +557,7 @@ class RealDiskCopyFilesTest {
 
     @Test
     void doesNotRecreateMissingAddedDiskAfterUse() throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH, HISTORY_WITH_ADDED_DISK);
         diskCopies.markInUse(VM);
         Files.delete(diskCopies.paths().diskFile(VM, DATA_DISK));
@@ -569,7 +569,7 @@ class RealDiskCopyFilesTest {
 
     @Test
     void growsDiskAtNextStartAndKeepsData() throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         var largerDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 3);
         diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, DiskHistory.HAS_RUN);
         assertThat(diskCopies.paths().diskFile(VM, largerDisk)).hasSize(3 * MIB);
@@ -596,7 +596,7 @@ class RealDiskCopyFilesTest {
      */
     @Test
     void restoresInheritedDisksThatWereMovedAside() throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);
         diskCopies.markInUse(VM);
         writeFirstByte(ROOT_DISK, 66);
@@ -624,7 +624,7 @@ class RealDiskCopyFilesTest {
     @ParameterizedTest
     @ValueSource(strings = {"web", "shop.before-e1.of-web"})
     void vmWithDifferentNameInheritsDisks(String directoryName) throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         diskCopies.markSynced(VM, EPOCH);
         var copiesRoot = dir.resolve("data/legs");
         if (!directoryName.equals("web")) {
@@ -650,7 +650,7 @@ class RealDiskCopyFilesTest {
 
     @Test
     void inventoryListsFilesAndRemovesThemWithTheirMarkers() throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);
         diskCopies.markInUse(VM);
         var inventory = new DiskCopyInventory(settings);
@@ -670,7 +670,7 @@ class RealDiskCopyFilesTest {
     /** Between listing the file and removing it, another VM with the same name starts. */
     @Test
     void refusesToRemoveFileThatNowBelongsToAnotherVm() throws IOException {
-        simulateGuestRun(65, ROOT_DISK);
+        startAndWriteFirstByte(65, ROOT_DISK);
         var inventory = new DiskCopyInventory(settings);
         var staleEntry = inventory.listAll().getFirst();
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);

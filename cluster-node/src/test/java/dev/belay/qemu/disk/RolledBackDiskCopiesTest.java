@@ -37,11 +37,11 @@ class RolledBackDiskCopiesTest {
         diskCopies = new DiskCopyFiles(FormerVmDisksTest.settings(dir));
         diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
         diskCopies.markInUse(VM);
-        diskCopies.markAllOutdated();
+        diskCopies.markAllRolledBack();
     }
 
     @Test
-    void startFailsButCanBeRetriedOnAnotherServer() {
+    void vmStartFailsButCanBeRetriedOnAnotherServer() {
         assertThatThrownBy(
                         () -> diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN))
                 .isInstanceOfSatisfying(

@@ -14,12 +14,12 @@ import org.junit.jupiter.api.Test;
 class UefiVariablesTest {
     private static final String GLOBAL_VENDOR_GUID = "8be4df61-93ca-11d2-aa0d-00e098032b8c";
 
-    private static byte[] createStore(int size) {
+    private static byte[] createStore(int sizeBytes) {
         var store =
-                ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN).putShort(48, (short) 72);
+                ByteBuffer.allocate(sizeBytes).order(ByteOrder.LITTLE_ENDIAN).putShort(48, (short) 72);
         store.position(72)
                 .put(UefiVariables.guid("aaf32c78-947b-439a-a180-2e144ec37792"))
-                .putInt(size - 72)
+                .putInt(sizeBytes - 72)
                 .position(100);
         addVariable(store, 0x3F, "db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f", "custom key");
         addVariable(store, 0x3C, "Boot0001", GLOBAL_VENDOR_GUID, "deleted entry");

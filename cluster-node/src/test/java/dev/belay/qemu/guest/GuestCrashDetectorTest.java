@@ -48,16 +48,16 @@ class GuestCrashDetectorTest {
 
     @Test
     void reportsNoProblemForEmptyConsole() throws IOException {
-        assertThat(detector.problem()).isEmpty();
+        assertThat(detector.findProblem()).isEmpty();
         appendToConsole("");
-        assertThat(detector.problem()).isEmpty();
+        assertThat(detector.findProblem()).isEmpty();
     }
 
     @Test
     void detectsKernelPanicAtEndOfConsole() throws IOException {
         appendToConsole("x".repeat(100_000) + "\n" + PANIC);
 
-        assertThat(detector.problem().orElseThrow())
+        assertThat(detector.findProblem().orElseThrow())
                 .contains("halted")
                 .endsWith(": " + PANIC_REASON);
     }
@@ -66,7 +66,7 @@ class GuestCrashDetectorTest {
     void ignoresPanicFollowedByMoreOutput() throws IOException {
         appendToConsole(PANIC + "root@web:~# dmesg\r\nall is well\r\nroot@web:~# \r\n");
 
-        assertThat(detector.problem()).isEmpty();
+        assertThat(detector.findProblem()).isEmpty();
     }
 
     @Test
@@ -74,7 +74,7 @@ class GuestCrashDetectorTest {
         appendToConsole(
                 "\u001b[31m[ 1.0] Kernel panic - not syncing:\u0007 \u001b[0m" + "a".repeat(5000));
 
-        assertThat(detector.problem().orElseThrow())
+        assertThat(detector.findProblem().orElseThrow())
                 .hasSizeLessThan(300)
                 .contains("Kernel panic - not syncing: aaa")
                 .doesNotContain("\u001b", "\u0007");
@@ -85,17 +85,17 @@ class GuestCrashDetectorTest {
         appendToConsole(PANIC);
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP - 1);
         appendToConsole("booting\n");
-        assertThat(detector.problem()).as("a few reboots are normal during installation").isEmpty();
+        assertThat(detector.findProblem()).as("a few reboots are normal during installation").isEmpty();
 
         appendToConsole(PANIC + "[    1.932] Rebooting in 1 seconds..\r\n");
         simulateResets(1);
         appendToConsole("booting\n");
-        assertThat(detector.problem().orElseThrow())
+        assertThat(detector.findProblem().orElseThrow())
                 .contains("reboot loop")
                 .endsWith(": " + PANIC_REASON);
 
         nowNanos.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
-        assertThat(detector.problem()).as("no reboot within the window").isEmpty();
+        assertThat(detector.findProblem()).as("no reboot within the window").isEmpty();
     }
 
     @Test
@@ -103,7 +103,7 @@ class GuestCrashDetectorTest {
         appendToConsole(
                 "Kernel panic - not syncing: \u009b31mred\u009b \u0085\u202eback\u202c \u2066x\u2069");
 
-        assertThat(detector.problem().orElseThrow())
+        assertThat(detector.findProblem().orElseThrow())
                 .endsWith("Kernel panic - not syncing: red back x");
     }
 
@@ -119,29 +119,29 @@ class GuestCrashDetectorTest {
             nowNanos.addAndGet(interval.toNanos());
             simulateResets(1);
         }
-        var firstReport = detector.problem();
+        var firstReport = detector.findProblem();
         assertThat(firstReport).isPresent();
 
         for (var i = 0; i < 10; i++) {
             nowNanos.addAndGet(interval.toNanos() - 1);
-            assertThat(detector.problem()).isEqualTo(firstReport);
+            assertThat(detector.findProblem()).isEqualTo(firstReport);
             nowNanos.incrementAndGet();
             simulateResets(1);
         }
         nowNanos.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
-        assertThat(detector.problem()).isEmpty();
+        assertThat(detector.findProblem()).isEmpty();
     }
 
     /** Each change to the text would add an event to the cluster log. */
     @Test
     void keepsProblemTextStableDuringRebootLoop() throws IOException {
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP);
-        var firstReport = detector.problem();
+        var firstReport = detector.findProblem();
         appendToConsole("something else\n");
         simulateResets(1);
 
         assertThat(firstReport).isPresent();
-        assertThat(detector.problem()).isEqualTo(firstReport);
+        assertThat(detector.findProblem()).isEqualTo(firstReport);
     }
 
     /**
@@ -149,15 +149,15 @@ class GuestCrashDetectorTest {
      * and makes earlier crashes irrelevant.
      */
     @Test
-    void clearDiscardsEarlierPanicsAndResets() throws IOException {
+    void forgetsPanicAndRebootLoopWhenCleared() throws IOException {
         appendToConsole(PANIC);
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP);
-        assertThat(detector.problem()).isPresent();
+        assertThat(detector.findProblem()).isPresent();
 
         detector.clear();
-        assertThat(detector.problem()).isEmpty();
+        assertThat(detector.findProblem()).isEmpty();
 
         appendToConsole(PANIC);
-        assertThat(detector.problem()).get().asString().contains("halted");
+        assertThat(detector.findProblem()).get().asString().contains("halted");
     }
 }

@@ -11,14 +11,14 @@ import org.junit.jupiter.api.Test;
  */
 class FilterDelayEstimatorTest {
     private static final long LEASE_NANOS = TimeUnit.SECONDS.toNanos(3);
-    private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long MIN_ALLOWANCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    private final FilterDelayEstimator estimator = new FilterDelayEstimator(MARGIN_NANOS);
+    private final FilterDelayEstimator estimator = new FilterDelayEstimator(MIN_ALLOWANCE_NANOS);
 
     @Test
-    void allowanceEqualsFixedMarginWhenKernelIsFast() {
+    void allowanceEqualsMinimumWhenKernelIsFast() {
         estimator.recordDuration(TimeUnit.MILLISECONDS.toNanos(2));
-        assertThat(estimator.allowance(LEASE_NANOS)).isEqualTo(MARGIN_NANOS);
+        assertThat(estimator.allowance(LEASE_NANOS)).isEqualTo(MIN_ALLOWANCE_NANOS);
     }
 
     @Test
@@ -34,6 +34,6 @@ class FilterDelayEstimatorTest {
     @Test
     void ignoresDelayThatWouldConsumeEntireLease() {
         estimator.recordDuration(TimeUnit.MILLISECONDS.toNanos(1500));
-        assertThat(estimator.allowance(LEASE_NANOS)).isEqualTo(MARGIN_NANOS);
+        assertThat(estimator.allowance(LEASE_NANOS)).isEqualTo(MIN_ALLOWANCE_NANOS);
     }
 }

@@ -21,7 +21,7 @@ class KvmCheckTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private Optional<String> findFailure(String fakeQemuScript) {
+    private Optional<String> bootAndFindFailure(String fakeQemuScript) {
         return new KvmCheck(
                         TestProgram.writeScript(
                                 dir.resolve("qemu"), "#!/bin/sh\n" + fakeQemuScript),
@@ -34,25 +34,25 @@ class KvmCheckTest {
     void succeedsAndKillsQemuAfterGuestBoots() throws IOException {
         var pidFile = dir.resolve("pid");
         assertThat(
-                        findFailure(
+                        bootAndFindFailure(
                                 "echo $$ >%s; echo BELAY-GUEST READY guest; exec sleep 600"
                                         .formatted(pidFile)))
                 .isEmpty();
         var procDirectory = Path.of("/proc", Files.readString(pidFile).strip());
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> !ReplicaCleaner.readArguments(procDirectory).contains("600"));
+                .until(() -> !ReplicaCleaner.readCommandLine(procDirectory).contains("600"));
     }
 
     @Test
     void reportsFailureIfQemuExitsOrHangsOrHitsKvmError() {
-        assertThat(findFailure("echo failed to set MSR; exit 1").orElseThrow())
+        assertThat(bootAndFindFailure("echo failed to set MSR; exit 1").orElseThrow())
                 .contains("exited: failed to set MSR")
                 .matches(reason -> !KvmCheck.provesKvmIsBroken(reason));
         assertThat(
-                        findFailure("echo KVM internal error. Suberror: 1; exec sleep 600")
+                        bootAndFindFailure("echo KVM internal error. Suberror: 1; exec sleep 600")
                                 .orElseThrow())
                 .contains("Suberror: 1");
-        assertThat(findFailure("while :; do :; done").orElseThrow())
+        assertThat(bootAndFindFailure("while :; do :; done").orElseThrow())
                 .contains("no progress")
                 .matches(KvmCheck::provesKvmIsBroken);
     }

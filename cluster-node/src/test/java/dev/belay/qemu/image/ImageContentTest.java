@@ -37,8 +37,8 @@ class ImageContentTest {
 
     @ParameterizedTest
     @MethodSource("unsupportedFiles")
-    void suggestsCommandForUnsupportedFile(String file, String header, String expectedRemedy) {
-        assertThat(ImageContent.of(header.getBytes(StandardCharsets.ISO_8859_1), file))
+    void suggestsCommandForUnsupportedFile(String path, String header, String expectedRemedy) {
+        assertThat(ImageContent.of(header.getBytes(StandardCharsets.ISO_8859_1), path))
                 .isInstanceOfSatisfying(
                         Unsupported.class,
                         unsupported -> assertThat(unsupported.remedy()).isEqualTo(expectedRemedy));

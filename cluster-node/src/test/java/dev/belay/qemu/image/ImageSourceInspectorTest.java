@@ -54,7 +54,7 @@ class ImageSourceInspectorTest {
     }
 
     @Test
-    void acceptsEmbeddedAndSiblingVmdkExtents() throws IOException {
+    void acceptsExtentInSameFileOrSiblingVmdk() throws IOException {
         Files.writeString(dir.resolve("web-flat.vmdk"), "0123456789");
 
         assertThat(inspectWithExtent("web-flat.vmdk").totalFileBytes()).isEqualTo(10);

@@ -103,9 +103,9 @@ class RealImageCheckTest {
     @Test
     void requiresExplicitFormatForImageWithBackingFile() {
         var base = createImage("base.raw", "-f", "raw");
-        var child = createImage("child.img", "-f", "qcow2", "-b", base, "-F", "raw");
+        var overlay = createImage("child.img", "-f", "qcow2", "-b", base, "-F", "raw");
 
-        assertThat(imageCheck.detectFormat(disk(DiskKind.MIRRORED, child, "", 0), child))
+        assertThat(imageCheck.detectFormat(disk(DiskKind.MIRRORED, overlay, "", 0), overlay))
                 .isInstanceOf(Unusable.class);
     }
 
@@ -143,16 +143,16 @@ class RealImageCheckTest {
     void detectsTruncatedImage(String options) throws IOException {
         var image = createImageWithData(options);
         var disk = disk(DiskKind.MIRRORED, image, "qcow2", 0);
-        assertThat(imageCheck.newDiskProblem(disk, image)).isEmpty();
-        var child = createImage("child.qcow2", "-f", "qcow2", "-b", image, "-F", "qcow2");
+        assertThat(imageCheck.problemForNewDisk(disk, image)).isEmpty();
+        var overlay = createImage("child.qcow2", "-f", "qcow2", "-b", image, "-F", "qcow2");
         long fullLength = Files.size(Path.of(image));
 
         for (long length : new long[] {fullLength - DATA_BYTES / 10, fullLength / 2, 200}) {
             truncate(image, length);
-            assertThat(imageCheck.newDiskProblem(disk, image))
+            assertThat(imageCheck.problemForNewDisk(disk, image))
                     .hasValueSatisfying(reason -> assertThat(reason).contains(image, "truncated"));
         }
-        assertThat(imageCheck.newDiskProblem(disk(DiskKind.EPHEMERAL, child, "qcow2", 0), child))
+        assertThat(imageCheck.problemForNewDisk(disk(DiskKind.EPHEMERAL, overlay, "qcow2", 0), overlay))
                 .hasValueSatisfying(reason ->
                         assertThat(reason).contains("backing file " + image, "truncated"));
     }
@@ -169,7 +169,7 @@ class RealImageCheckTest {
     void acceptsCompleteImageWithAnyCreationOptions(String options) throws IOException {
         var image = createImageWithData(options);
 
-        assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
+        assertThat(imageCheck.problemForNewDisk(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
                 .isEmpty();
     }
 
@@ -182,9 +182,9 @@ class RealImageCheckTest {
         try (var file = FileChannel.open(Path.of(image), StandardOpenOption.READ);
                 // QEMU locks this byte to signal that it has the file open for writing.
                 var _ = file.lock(101, 1, true)) {
-            assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
+            assertThat(imageCheck.problemForNewDisk(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
                     .hasValueSatisfying(reason -> assertThat(reason).contains("is in use"));
-            assertThat(imageCheck.newDiskProblem(disk(DiskKind.SHARED, image, "qcow2", 0), image))
+            assertThat(imageCheck.problemForNewDisk(disk(DiskKind.SHARED, image, "qcow2", 0), image))
                     .isEmpty();
         }
     }

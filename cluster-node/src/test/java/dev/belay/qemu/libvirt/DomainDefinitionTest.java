@@ -102,7 +102,7 @@ class DomainDefinitionTest {
     }
 
     @Test
-    void startDefinitionUsesQmpOptionInsteadOfMon() {
+    void startDefinitionUsesQmpOptionInsteadOfMonOption() {
         assertThat(
                         new StartDefinition(
                                         parseSpec(XML.formatted("")),

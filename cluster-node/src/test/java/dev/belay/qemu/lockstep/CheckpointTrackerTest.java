@@ -17,8 +17,8 @@ class CheckpointTrackerTest {
     private final CheckpointTracker tracker = new CheckpointTracker(Duration.ofMillis(400));
 
     private void simulateCheckpoint(long stoppedAtMillis, long pauseMillis) {
-        tracker.onEvent("STOP", stoppedAtMillis * NANOS_PER_MILLI);
-        tracker.onEvent("RESUME", (stoppedAtMillis + pauseMillis) * NANOS_PER_MILLI);
+        tracker.onQmpEvent("STOP", stoppedAtMillis * NANOS_PER_MILLI);
+        tracker.onQmpEvent("RESUME", (stoppedAtMillis + pauseMillis) * NANOS_PER_MILLI);
     }
 
     @Test
@@ -59,13 +59,13 @@ class CheckpointTrackerTest {
         simulateCheckpoint(1000, 20);
         assertThat(tracker.isOverdue(1900 * NANOS_PER_MILLI)).isFalse();
         assertThat(tracker.isOverdue(1930 * NANOS_PER_MILLI)).isTrue();
-        tracker.onEvent("STOP", 1950 * NANOS_PER_MILLI);
+        tracker.onQmpEvent("STOP", 1950 * NANOS_PER_MILLI);
         assertThat(tracker.isOverdue(9000 * NANOS_PER_MILLI)).isFalse();
     }
 
     @Test
     void resumeWithoutStopIsNotCounted() {
-        tracker.onEvent("RESUME", 5 * NANOS_PER_MILLI);
+        tracker.onQmpEvent("RESUME", 5 * NANOS_PER_MILLI);
         assertThat(tracker.checkpointCount()).isZero();
     }
 }

@@ -72,14 +72,14 @@ class HeldFramesTest {
 
     @Test
     void ticketFromEarlierNodeProcessReleasesNothing() {
-        var previousProcess = new HeldFrames(2);
-        previousProcess.onTapPacket(asSeenAtTap(HeldFrames.headerSizeProbe(), VNET_HEADER_BYTES));
-        previousProcess.onTapPacket(ipv6Frame(6, 1, 80));
+        var framesOfEarlierProcess = new HeldFrames(2);
+        framesOfEarlierProcess.onTapPacket(asSeenAtTap(HeldFrames.headerSizeProbe(), VNET_HEADER_BYTES));
+        framesOfEarlierProcess.onTapPacket(ipv6Frame(6, 1, 80));
         heldFrames.onTapPacket(ipv6Frame(6, 1, 80));
 
         assertThat(
                         heldFrames.onTapPacket(
-                                asSeenAtTap(previousProcess.createTicket(), VNET_HEADER_BYTES)))
+                                asSeenAtTap(framesOfEarlierProcess.createTicket(), VNET_HEADER_BYTES)))
                 .isEmpty();
     }
 

@@ -74,7 +74,7 @@ class ResumeGuardTest {
                     .hasMessageContaining("page cache still in use");
             assertThat(side.runState()).isNotEqualTo("running");
         }
-        new ResumeGuard(source).removeFromMigrationSource();
+        new ResumeGuard(source).removeFromSource();
         assertResumes(source);
         new ResumeGuard(target).removeFromTarget();
         assertResumes(target);
@@ -97,7 +97,7 @@ class ResumeGuardTest {
         }
         await().atMost(TIMEOUT).until(() -> source.migrationStatus().equals("failed"));
 
-        new ResumeGuard(source).removeFromMigrationSource();
+        new ResumeGuard(source).removeFromSource();
         assertResumes(source);
     }
 
@@ -117,7 +117,7 @@ class ResumeGuardTest {
 
     private PairQmp startQemu(String qemuEnvVar, String... options) throws IOException {
         var qemuLocation = System.getenv(qemuEnvVar);
-        var libraries = qemuLocation + "/usr/lib/x86_64-linux-gnu";
+        var libraryDir = qemuLocation + "/usr/lib/x86_64-linux-gnu";
         var socket = dir.resolve("qmp" + processes.size());
         var command =
                 new ArrayList<>(
@@ -125,10 +125,10 @@ class ResumeGuardTest {
                                 ? List.of(qemuLocation)
                                 : List.of(
                                         "env",
-                                        "QEMU_MODULE_DIR=" + libraries + "/qemu",
-                                        libraries + "/ld-linux-x86-64.so.2",
+                                        "QEMU_MODULE_DIR=" + libraryDir + "/qemu",
+                                        libraryDir + "/ld-linux-x86-64.so.2",
                                         "--library-path",
-                                        libraries,
+                                        libraryDir,
                                         qemuLocation + "/usr/bin/qemu-system-x86_64"));
         command.addAll(List.of("-machine", "none", "-m", "4", "-nodefaults", "-display", "none"));
         command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));

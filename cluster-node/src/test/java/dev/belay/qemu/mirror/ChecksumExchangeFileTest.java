@@ -68,7 +68,7 @@ class ChecksumExchangeFileTest {
                                     readExchangeFile(),
                                     ChecksumExchangeFile.CHECKSUMS_OFFSET,
                                     DiskChecksums.totalHashBytes(DISK_BYTES)))
-                    .isEqualTo(checksums.bytes());
+                    .isEqualTo(checksums.concatenatedHashes());
         }
     }
 

@@ -55,7 +55,7 @@ class KernelIsolationTest {
     void refusesIsolationWhenPeerSharesLocalAddress() {
         var isolation = new KernelIsolation(() -> List.of("127.0.0.1"));
 
-        assertThat(isolation.checkPrerequisites().toCompletableFuture().join())
+        assertThat(isolation.findMissingPrerequisite().toCompletableFuture().join())
                 .hasValueSatisfying(
                         reason -> assertThat(reason).contains("127.0.0.1", "shares the address"));
     }

@@ -39,7 +39,7 @@ class PacketFilterTest {
     }
 
     private boolean grantLeaseAndCheckOpen() {
-        filter.openAndWait(TAPS, BootClock.nanos() + Duration.ofSeconds(30).toNanos());
+        filter.allowOutputAndWait(TAPS, BootClock.nanos() + Duration.ofSeconds(30).toNanos());
         var setListing =
                 Tool.run(
                         Duration.ofSeconds(30),

@@ -134,7 +134,7 @@ class QmpClientTest {
     }
 
     @Test
-    void disconnectFailsPendingCommandsAndNotifiesListenerOnce() throws Exception {
+    void failsPendingCommandsAndNotifiesListenerOnceOnDisconnect() throws Exception {
         try (var _ = serve(GREETING, NEGOTIATION, NEGOTIATION_REPLY, QUERY);
                 var client = connect()) {
             assertThatThrownBy(() -> Await.result(client.execute("query-status", TIMEOUT)))

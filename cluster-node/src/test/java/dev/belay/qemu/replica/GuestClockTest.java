@@ -102,7 +102,7 @@ class GuestClockTest {
     }
 
     @Test
-    void discardsEarlierPausesWhenLagBecomesUnknownOrGuestResets() {
+    void forgetsEarlierPausesWhenLagIsMarkedUnknownOrGuestResets() {
         agent.refusesToSetTime = true;
         guestClock.start();
         awaitUntil(() -> commandCount("guest-set-time") >= 2);

@@ -115,7 +115,7 @@ class GuestFreezeSessionTest {
 
     /** Some guests disable both the freeze and the thaw command. */
     @Test
-    void stopsRetryingWhenAgentRefusesFreezeAndThaw() {
+    void stopsRetryingThawWhenAgentRefusesBothCommands() {
         agent.refusesToFreeze = true;
         agent.refusesToThaw = true;
 

@@ -41,7 +41,7 @@ class WindowsTimeTest {
     void correctsClockIfGuestIsBehindOrWindowsGuestIsFarAhead(
             GuestOs guestOs, int secondsAhead, boolean needsCorrection) {
         assertThat(
-                        GuestClock.needsCorrection(
+                        GuestClock.shouldSetClock(
                                 guestOs, Instant.EPOCH.plusSeconds(secondsAhead), Instant.EPOCH))
                 .isEqualTo(needsCorrection);
     }

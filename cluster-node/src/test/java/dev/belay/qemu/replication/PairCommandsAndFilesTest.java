@@ -84,7 +84,7 @@ class PairCommandsAndFilesTest {
     private static VmSpec spec(DiskSpec... disks) {
         return VmSpec.of(SECONDARY.vm(), 512)
                 .withCpus(2)
-                .withBoot(Optional.of(new KernelBoot("/boot/k", "/boot/i", "quiet")))
+                .withKernelBoot(Optional.of(new KernelBoot("/boot/k", "/boot/i", "quiet")))
                 .withDisks(List.of(disks))
                 .withNics(List.of(new NicSpec("br0", "52:54:00:12:34:56", Optional.of("10.0.0.5"))))
                 .withLevel(ProtectionLevel.SYSTEM);
@@ -147,10 +147,10 @@ class PairCommandsAndFilesTest {
                         files,
                         List.of("bly0.0"),
                         4711);
-        assertThat(devices(args)).isEqualTo(devices(standaloneArgs)).isNotEmpty();
+        assertThat(deviceArgs(args)).isEqualTo(deviceArgs(standaloneArgs)).isNotEmpty();
     }
 
-    private static List<String> devices(List<String> args) {
+    private static List<String> deviceArgs(List<String> args) {
         return args.stream().filter(arg -> arg.contains(",addr=")).toList();
     }
 

@@ -34,7 +34,7 @@ class ConsoleLogsTest {
     }
 
     @Test
-    void readsNewestLogThatIsNotEmpty() throws IOException {
+    void readsLatestNonEmptyLog() throws IOException {
         assertThat(latestLog(WEB)).isEmpty();
         createReplicaWithLog(WEB, 9, "the first\n");
         createReplicaWithLog(WEB, 10, "the second\n");

@@ -74,10 +74,10 @@ class ReplicaCommandAndFilesTest {
                     PairSettings.DEFAULT,
                     ConfinementSettings.DEFAULT);
 
-    private static VmSpec specWithKernel(Optional<KernelBoot> boot) {
+    private static VmSpec vmSpec(Optional<KernelBoot> kernelBoot) {
         return VmSpec.of(REPLICA_ID.vm(), 512)
                 .withCpus(2)
-                .withBoot(boot)
+                .withKernelBoot(kernelBoot)
                 .withDisks(List.of(SCRATCH_DISK, DATA_DISK))
                 .withNics(
                         List.of(new NicSpec("br0", "52:54:00:12:34:56", Optional.of("10.0.0.5"))));
@@ -130,13 +130,13 @@ class ReplicaCommandAndFilesTest {
     void buildsExpectedCommandLine() {
         var boot = new KernelBoot("/boot/k", "/boot/i", "quiet a=b,c");
         var lines =
-                String.join(" ", qemuArgs(specWithKernel(Optional.of(boot)))).replace(" -", "\n-");
+                String.join(" ", qemuArgs(vmSpec(Optional.of(boot)))).replace(" -", "\n-");
         assertThat(lines + "\n").isEqualTo(EXPECTED_COMMAND);
     }
 
     @Test
     void bootsFromFirstDiskWhenNoKernelIsSpecified() {
-        var args = qemuArgs(specWithKernel(Optional.empty()));
+        var args = qemuArgs(vmSpec(Optional.empty()));
         assertThat(args).doesNotContain("-kernel", "-append");
         assertThat(args)
                 .contains(
@@ -146,7 +146,7 @@ class ReplicaCommandAndFilesTest {
 
     @Test
     void uefiWithoutSecureBootHasNoVariableStore() {
-        var args = qemuArgs(specWithKernel(Optional.empty()).withFirmware(Firmware.UEFI));
+        var args = qemuArgs(vmSpec(Optional.empty()).withFirmware(Firmware.UEFI));
         assertThat(args)
                 .contains("pc-i440fx-11.1,accel=kvm:tcg,pflash0=uefi0")
                 .contains(
@@ -158,7 +158,7 @@ class ReplicaCommandAndFilesTest {
     void secureBootUsesProtectedVariableStore() {
         var args =
                 qemuArgs(
-                        specWithKernel(Optional.empty())
+                        vmSpec(Optional.empty())
                                 .withFirmware(Firmware.UEFI_SECURE)
                                 .withDisks(List.of(DATA_DISK, DiskSpec.UEFI_VARIABLES)));
         assertThat(args)
@@ -187,7 +187,7 @@ class ReplicaCommandAndFilesTest {
                 List.of(
                         new CdromSpec("install", Optional.of("/srv/a.iso")),
                         new CdromSpec("drivers", Optional.empty()));
-        var args = qemuArgs(specWithKernel(Optional.empty()).withCdroms(drives));
+        var args = qemuArgs(vmSpec(Optional.empty()).withCdroms(drives));
         var isoNode = QemuCommand.isoNode(0, "/srv/a.iso");
         var name = isoNode.path("node-name").asText();
 
@@ -208,7 +208,7 @@ class ReplicaCommandAndFilesTest {
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {
         var manifest =
                 Manifest.starting(
-                                REPLICA_ID, specWithKernel(Optional.empty()), List.of(), List.of())
+                                REPLICA_ID, vmSpec(Optional.empty()), List.of(), List.of())
                         .toRunning();
         var file = dir.resolve("manifest.json");
         manifest.write(file);
@@ -223,7 +223,7 @@ class ReplicaCommandAndFilesTest {
         var manifest =
                 Manifest.starting(
                                 REPLICA_ID,
-                                specWithKernel(Optional.of(new KernelBoot("/k", "/i", "x"))),
+                                vmSpec(Optional.of(new KernelBoot("/k", "/i", "x"))),
                                 List.of("bly0.0"),
                                 List.of(Path.of("/var/lib/belay/ephemeral/o.qcow2")))
                         .withStorage(
@@ -244,7 +244,7 @@ class ReplicaCommandAndFilesTest {
         var file = dir.resolve("manifest.json");
         var manifest =
                 Manifest.starting(
-                                REPLICA_ID, specWithKernel(Optional.empty()), List.of(), List.of())
+                                REPLICA_ID, vmSpec(Optional.empty()), List.of(), List.of())
                         .withQemu(new WatchedProcess(new ProcessId(22, 44), new ProcessId(21, 43)));
         manifest.write(file);
         Files.writeString(file, Files.readString(file).replace(manifest.bootId(), "another-boot"));
@@ -256,7 +256,7 @@ class ReplicaCommandAndFilesTest {
         assertThat(
                         new DiskFiles(SETTINGS)
                                 .ephemeralOverlays(
-                                        specWithKernel(Optional.empty()), REPLICA_ID.epoch()))
+                                        vmSpec(Optional.empty()), REPLICA_ID.epoch()))
                 .containsExactly(Path.of("/var/lib/belay/ephemeral/web-scratch.e7.qcow2"));
     }
 
@@ -307,7 +307,7 @@ class ReplicaCommandAndFilesTest {
                         .withNics(List.of(nic))
                         .withPriority(1);
         assertThat(SpecCheck.validate(spec)).hasSize(5);
-        assertThat(SpecCheck.validate(specWithKernel(Optional.empty()))).isEmpty();
+        assertThat(SpecCheck.validate(vmSpec(Optional.empty()))).isEmpty();
     }
 
     @Test
@@ -332,7 +332,7 @@ class ReplicaCommandAndFilesTest {
 
     @Test
     void disablesVapicRomOnlyWhenSpecified() {
-        var spec = specWithKernel(Optional.empty());
+        var spec = vmSpec(Optional.empty());
         assertThat(qemuArgs(spec)).noneMatch(arg -> arg.contains("vapic"));
         assertThat(qemuArgs(spec.withVapic(Optional.of(false))))
                 .containsSequence("-global", "apic-common.vapic=off");

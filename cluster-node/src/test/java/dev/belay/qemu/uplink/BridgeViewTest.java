@@ -72,10 +72,10 @@ class BridgeViewTest {
 
     @Test
     void unreachableGatewayCountsAsFailureOnlyAfterUplinkFailover() {
-        var names = new TapNames("test");
+        var tapNames = new TapNames("test");
         assertThat(view(Map.of(), "eth1", false).uplink("br0").health()).isEqualTo(Health.DEGRADED);
-        links.add(link(7, names.failoverBridge("br0"), 0, "bridge", true));
-        links.add(link(8, names.prefix() + "abcdef.0", 7, "tun", true));
+        links.add(link(7, tapNames.failoverBridge("br0"), 0, "bridge", true));
+        links.add(link(8, tapNames.prefix() + "abcdef.0", 7, "tun", true));
         assertThat(view(Map.of(), "eth1", false).uplink("br0").health()).isEqualTo(Health.FAILED);
     }
 

@@ -22,11 +22,11 @@ final class EchoTraffic implements AutoCloseable {
     private final ServerSocket server;
     private final Socket client;
     private final Thread clientThread;
-    private final AtomicLong roundTrips = new AtomicLong();
+    private final AtomicLong roundTripCount = new AtomicLong();
     private final AtomicLong maxRoundTripNanos = new AtomicLong();
 
     /** The longest scheduling stall of the test machine. */
-    private final AtomicLong maxStallNanos = new AtomicLong();
+    private final AtomicLong maxSchedulingStallNanos = new AtomicLong();
 
     private volatile boolean isStopped;
 
@@ -66,7 +66,7 @@ final class EchoTraffic implements AutoCloseable {
                 client.getOutputStream().write(payload);
                 in.readFully(payload);
                 maxRoundTripNanos.accumulateAndGet(System.nanoTime() - startNanos, Math::max);
-                roundTrips.incrementAndGet();
+                roundTripCount.incrementAndGet();
                 Thread.sleep(1);
             }
         } catch (IOException | InterruptedException e) {
@@ -79,7 +79,7 @@ final class EchoTraffic implements AutoCloseable {
             while (!isStopped) {
                 var startNanos = System.nanoTime();
                 Thread.sleep(STALL_PROBE_MILLIS);
-                maxStallNanos.accumulateAndGet(
+                maxSchedulingStallNanos.accumulateAndGet(
                         System.nanoTime() - startNanos - STALL_PROBE_MILLIS * 1_000_000, Math::max);
             }
         } catch (InterruptedException e) {
@@ -87,8 +87,8 @@ final class EchoTraffic implements AutoCloseable {
         }
     }
 
-    long roundTrips() {
-        return roundTrips.get();
+    long roundTripCount() {
+        return roundTripCount.get();
     }
 
     boolean isConnected() {
@@ -101,7 +101,7 @@ final class EchoTraffic implements AutoCloseable {
      * backoff that may follow.
      */
     long getAndResetMaxRoundTripMillis() {
-        return (maxRoundTripNanos.getAndSet(0) - 3 * maxStallNanos.getAndSet(0)) / 1_000_000;
+        return (maxRoundTripNanos.getAndSet(0) - 3 * maxSchedulingStallNanos.getAndSet(0)) / 1_000_000;
     }
 
     @Override

@@ -152,8 +152,8 @@ class KernelUplinkFailoverTest {
     }
 
     private static void awaitTraffic(EchoTraffic echo) {
-        var initialRoundTrips = echo.roundTrips();
-        await().atMost(TIMEOUT).until(() -> echo.roundTrips() > initialRoundTrips + 20);
+        var initialRoundTrips = echo.roundTripCount();
+        await().atMost(TIMEOUT).until(() -> echo.roundTripCount() > initialRoundTrips + 20);
         assertThat(echo.isConnected()).isTrue();
     }
 
@@ -248,20 +248,20 @@ class KernelUplinkFailoverTest {
         awaitRelay();
         killNode(ALPHA);
         network.setCarrier(ALPHA, true);
-        assertThat(datagramsFromGuest()).doesNotHaveDuplicates().isNotEmpty();
+        assertThat(broadcastFromGuest()).doesNotHaveDuplicates().isNotEmpty();
         // Remove the uplink from the bridge and add it again, which resets its port flags.
         network.ipBatch("alpha", "link set dev up0 nomaster\nlink set dev up0 master br0\n");
-        assertThat(datagramsFromGuest()).doesNotHaveDuplicates().isNotEmpty();
+        assertThat(broadcastFromGuest()).doesNotHaveDuplicates().isNotEmpty();
         startNode(ALPHA);
         awaitFailback();
-        assertThat(datagramsFromGuest()).doesNotHaveDuplicates().isNotEmpty();
+        assertThat(broadcastFromGuest()).doesNotHaveDuplicates().isNotEmpty();
     }
 
     /**
      * Sends numbered datagrams from the guest, and returns the numbers that the client receives.
      * The datagrams are broadcast, so that they take every available path.
      */
-    private List<Integer> datagramsFromGuest() throws Exception {
+    private List<Integer> broadcastFromGuest() throws Exception {
         var receivedIds = new ArrayList<Integer>();
         try (var receiver =
                         network.threadFactory("lan").callInNamespace(() -> new DatagramSocket(9));

@@ -157,7 +157,7 @@ public final class DecisionTypes implements KryoTypes {
                 309, "cluster.VotersChosen/1", MembershipEvent.MaxVotersSet.class, since(2));
         registry.persisted(312, "cluster.state.Roster/1", MemberList.class, since(2));
         registry.nested(413, MembershipInput.CreateCluster.class, since(2));
-        registry.nested(414, MembershipInput.Invite.class, since(2));
+        registry.nested(414, MembershipInput.CreateJoinToken.class, since(2));
         registry.nested(415, MembershipInput.Join.class, since(2));
         registry.nested(416, MembershipInput.Remove.class, since(2));
         registry.nested(417, MembershipInput.SetMaxVoters.class, since(2));
@@ -174,7 +174,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(481, BackupPlan.DailySchedule.class, since(2));
         registry.nested(482, BackupPlan.BackupAttempt.class, since(2));
         registry.persisted(
-                483, "cluster.BackupsPlanned/1", BackupPlanEvent.BackupsPlanned.class, since(2));
+                483, "cluster.BackupsPlanned/1", BackupPlanEvent.BackupPlanChanged.class, since(2));
         registry.persisted(
                 484, "cluster.BackupTried/1", BackupPlanEvent.BackupTried.class, since(2));
         registry.persisted(485, "cluster.state.BackupPlans/1", BackupPlans.class, since(2));
@@ -232,9 +232,9 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(
                 388,
                 "cluster.KeyRenewalAsked/1",
-                EncryptionEvent.KeyRenewalRequested.class,
+                EncryptionEvent.KeyRotationRequested.class,
                 since(2));
-        registry.nested(387, EncryptionInput.RenewKey.class, since(2));
+        registry.nested(387, EncryptionInput.RotateKey.class, since(2));
         registry.nested(379, EncryptionInput.Admit.class, since(2));
     }
 
@@ -439,10 +439,10 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(439, VmInput.SyncFailed.class);
         registry.nested(440, VmInput.PeerLost.class);
         registry.nested(441, VmInput.ReplicaHung.class);
-        registry.nested(442, VmInput.SoloDone.class);
+        registry.nested(442, VmInput.SoloStarted.class);
         registry.nested(443, VmInput.SyncConfirmed.class);
-        registry.nested(444, VmInput.HandOver.class);
-        registry.nested(445, VmInput.GuestSent.class);
+        registry.nested(444, VmInput.SwitchoverReady.class);
+        registry.nested(445, VmInput.GuestMemorySent.class);
         registry.nested(446, VmInput.DiskStalled.class);
         registry.extensible(449, SerializationDefaults.DISK_HISTORY, 6);
         registry.nested(460, VmInput.CreateWithDisks.class);

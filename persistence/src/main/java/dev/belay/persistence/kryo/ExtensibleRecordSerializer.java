@@ -21,23 +21,23 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
     private final Class<R> type;
     private final RecordLayout layout;
     private final Object[] defaults;
-    private final int initialCount;
+    private final int firstVersionCount;
 
     /** The number of components in each cluster version, starting with the second. */
-    private final int[] laterCounts;
+    private final int[] laterVersionCounts;
 
     /**
      * Creates the serializer.
      *
      * @param defaults supplies the values of components that are absent from the data
-     * @param initialCount the number of components in the first cluster version
+     * @param firstVersionCount the number of components in the first cluster version
      */
-    ExtensibleRecordSerializer(R defaults, int initialCount, int... laterCounts) {
+    ExtensibleRecordSerializer(R defaults, int firstVersionCount, int... laterVersionCounts) {
         type = classOf(defaults);
         layout = RecordLayout.of(type);
-        this.laterCounts = laterCounts.clone();
+        this.laterVersionCounts = laterVersionCounts.clone();
         int registeredCount =
-                laterCounts.length == 0 ? initialCount : laterCounts[laterCounts.length - 1];
+                laterVersionCounts.length == 0 ? firstVersionCount : laterVersionCounts[laterVersionCounts.length - 1];
         if (registeredCount != layout.componentCount()) {
             throw new IllegalArgumentException(
                     "%s is registered with %d components but has %d. Add the component count for cluster version %d to its registration"
@@ -48,7 +48,7 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
                                     ClusterVersion.NEWEST));
         }
         this.defaults = layout.values(defaults);
-        this.initialCount = initialCount;
+        this.firstVersionCount = firstVersionCount;
     }
 
     @SuppressWarnings("unchecked") // Safe because records are final.
@@ -69,15 +69,15 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
     @Override
     public R read(Kryo kryo, Input in, Class<? extends R> requestedType) {
         int count = in.readVarInt(true);
-        if (count < initialCount || count > layout.componentCount()) {
+        if (count < firstVersionCount || count > layout.componentCount()) {
             throw new KryoException(
                     "Expected %d to %d fields of %s, but got %d%s"
                             .formatted(
-                                    initialCount,
+                                    firstVersionCount,
                                     layout.componentCount(),
                                     type.getSimpleName(),
                                     count,
-                                    count > initialCount
+                                    count > firstVersionCount
                                             ? " (written by a newer version of Belay)"
                                             : ""));
         }
@@ -98,15 +98,15 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
     int requiredVersion(Record object) {
         int usedCount = countToWrite(layout.values(object));
         int version = ClusterVersion.FIRST;
-        for (int supportedCount = initialCount; supportedCount < usedCount; version++) {
-            supportedCount = laterCounts[version - ClusterVersion.FIRST];
+        for (int supportedCount = firstVersionCount; supportedCount < usedCount; version++) {
+            supportedCount = laterVersionCounts[version - ClusterVersion.FIRST];
         }
         return version;
     }
 
     private int countToWrite(Object[] values) {
         int count = values.length;
-        while (count > initialCount && Objects.equals(values[count - 1], defaults[count - 1])) {
+        while (count > firstVersionCount && Objects.equals(values[count - 1], defaults[count - 1])) {
             count--;
         }
         return count;

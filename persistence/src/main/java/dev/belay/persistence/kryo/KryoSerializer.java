@@ -67,8 +67,8 @@ public final class KryoSerializer extends SerializerWithStringManifest {
         var providers = new ArrayList<KryoTypes>();
         for (var className : system.settings().config().getStringList("belay.kryo.types")) {
             try {
-                var type = Class.forName(className, true, system.dynamicAccess().classLoader());
-                providers.add((KryoTypes) type.getConstructor().newInstance());
+                var providerClass = Class.forName(className, true, system.dynamicAccess().classLoader());
+                providers.add((KryoTypes) providerClass.getConstructor().newInstance());
             } catch (ReflectiveOperationException | ClassCastException e) {
                 throw new IllegalArgumentException(
                         "Invalid entry '%s' in belay.kryo.types: must be a public class that implements KryoTypes"

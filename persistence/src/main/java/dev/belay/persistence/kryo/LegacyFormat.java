@@ -58,7 +58,7 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
     public static <R extends Record> LegacyFormat<R> withoutComponentCount(
             R defaults, List<String> componentNames) {
         var layout = RecordLayout.of(defaults.getClass());
-        var positions = layout.positionsInNameOrder(componentNames);
+        var positions = layout.positionsInWireNameOrder(componentNames);
         return new LegacyFormat<>(
                 (Class<R>) defaults.getClass(),
                 (kryo, in) ->

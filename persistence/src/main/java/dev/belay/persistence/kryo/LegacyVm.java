@@ -46,29 +46,29 @@ record LegacyVm(
 
     static final LegacyFormat<?>[] FORMAT_2 = nestedFormats(2);
 
-    private static LegacyFormat<?>[] nestedFormats(int format) {
+    private static LegacyFormat<?>[] nestedFormats(int formatNumber) {
         return Stream.of(
                         LegacyFormat.withoutComponentCount(
                                         fromCurrent(SerializationDefaults.VM),
                                         wireNames(
                                                 "spec desired deleting epoch failures failoverCount failover reports legs ending pursuit mirror past",
-                                                format == 1 ? "" : "trouble"))
+                                                formatNumber == 1 ? "" : "trouble"))
                                 .mapTo(Vm.class, LegacyVm::toCurrent, LegacyVm::fromCurrent),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.SPEC,
                                 wireNames(
                                         "name cpus memoryMiB boot disks nics level placement priority latencyBudgetMillis",
-                                        format == 1 ? "" : "shutdown")),
+                                        formatNumber == 1 ? "" : "shutdown")),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.DISK,
                                 wireNames(
                                         "name kind path format sizeMiB",
-                                        format == 1 ? "" : "readOnly")),
+                                        formatNumber == 1 ? "" : "readOnly")),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.DISK_HISTORY,
                                 wireNames(
                                         "before ran",
-                                        format == 1 ? "" : "heirTo fresh kept legacy")),
+                                        formatNumber == 1 ? "" : "heirTo fresh kept legacy")),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.ORPHANED_DISKS,
                                 wireNames("disks newest of taken", "")),
@@ -109,8 +109,8 @@ record LegacyVm(
                 vm.problem());
     }
 
-    private static List<String> wireNames(String commonNames, String format2Names) {
-        return Stream.of((commonNames + " " + format2Names).trim().split(" ")).toList();
+    private static List<String> wireNames(String commonNames, String namesAddedInFormat2) {
+        return Stream.of((commonNames + " " + namesAddedInFormat2).trim().split(" ")).toList();
     }
 
     private Vm toCurrent() {

@@ -112,7 +112,7 @@ public final class MessageTypes implements KryoTypes {
         registry.message(611, "node.StartBackup", ServerQueryHandler.StartBackup.class, since(3));
         registry.nested(612, BackupJob.class, since(3));
         registry.nested(613, BackupJob.DisksInUse.class, since(3));
-        registry.nested(614, BackupJob.Offline.class, since(3));
+        registry.nested(614, BackupJob.OfflineDisks.class, since(3));
         registry.nested(615, BackupOptions.class, since(3));
         registry.nested(616, BackupContext.class, since(3));
         registry.message(618, "node.VerifyDisks", ServerQueryHandler.VerifyDisks.class, since(3));

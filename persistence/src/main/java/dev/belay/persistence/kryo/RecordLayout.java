@@ -26,7 +26,7 @@ final class RecordLayout {
     private final List<String> wireNames;
     private final Method[] accessors;
     private final Constructor<?> constructor;
-    private final int[] positionsInNameOrder;
+    private final int[] positionsInWireNameOrder;
 
     private RecordLayout(Class<?> type) {
         var components = type.getRecordComponents();
@@ -43,7 +43,7 @@ final class RecordLayout {
             throw new IllegalStateException(type + " is not a record", e);
         }
         constructor.setAccessible(true);
-        positionsInNameOrder = positionsInNameOrder(wireNames);
+        positionsInWireNameOrder = positionsInWireNameOrder(wireNames);
     }
 
     static RecordLayout of(Class<?> type) {
@@ -62,11 +62,11 @@ final class RecordLayout {
      * Returns the positions of all components, sorted by wire name. The caller must not modify the
      * array.
      */
-    int[] positionsInNameOrder() {
-        return positionsInNameOrder;
+    int[] positionsInWireNameOrder() {
+        return positionsInWireNameOrder;
     }
 
-    int[] positionsInNameOrder(List<String> names) {
+    int[] positionsInWireNameOrder(List<String> names) {
         if (!wireNames.containsAll(names)) {
             throw new IllegalArgumentException(
                     "%s has the wire names %s, but needs %s"

@@ -20,14 +20,14 @@ final class SortedRecordSerializer extends Serializer<Object> {
     @Override
     public void write(Kryo kryo, Output out, Object record) {
         var layout = RecordLayout.of(record.getClass());
-        writeComponents(kryo, out, layout, layout.positionsInNameOrder(), record);
+        writeComponents(kryo, out, layout, layout.positionsInWireNameOrder(), record);
     }
 
     @Override
     public Object read(Kryo kryo, Input in, Class<?> type) {
         var layout = RecordLayout.of(type);
         var values = new Object[layout.componentCount()];
-        return readComponents(kryo, in, layout, layout.positionsInNameOrder(), values);
+        return readComponents(kryo, in, layout, layout.positionsInWireNameOrder(), values);
     }
 
     static void writeComponents(

@@ -192,14 +192,14 @@ final class TypeTable implements KryoTypes.Registry {
                 return new WireValue(Optional.of(converter.getKey()), wireValue.get());
             }
         }
-        return new WireValue(manifest(object), object);
+        return new WireValue(manifestToWrite(object), object);
     }
 
     /**
      * Returns the manifest registered through {@link #writtenAs}, if there is one and the first
      * cluster version supports the object. Otherwise returns the current manifest.
      */
-    private Optional<String> manifest(Object object) {
+    private Optional<String> manifestToWrite(Object object) {
         var legacyManifest = legacyManifestsByClass.get(object.getClass());
         return legacyManifest != null
                         && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST

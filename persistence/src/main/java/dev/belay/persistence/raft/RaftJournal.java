@@ -495,7 +495,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                                         TimeUnit.MILLISECONDS)
                                                 .handle((_, failure) ->
                                                         (failure == null
-                                                                        || isNotReadyError(failure))
+                                                                        || isWaitingToBeAddedError(failure))
                                                                 && responsiveIds.add(id)))
                                 .toArray(CompletableFuture[]::new))
                 .thenApply(_ -> responsiveIds);
@@ -505,7 +505,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Returns whether the failure shows that a voter has a journal directory and is waiting for the
      * leader to add it.
      */
-    private static boolean isNotReadyError(Throwable failure) {
+    private static boolean isWaitingToBeAddedError(Throwable failure) {
         return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
                 .anyMatch(ServerNotReadyException.class::isInstance);
     }

@@ -38,11 +38,11 @@ public final class RaftSnapshotStore extends SnapshotStore {
 
     private SelectedSnapshot deserialize(
             String persistenceId, JournalReply.Snapshot storedSnapshot) {
-        var snapshot = serialization.deserialize(storedSnapshot.bytes(), Snapshot.class).get();
+        var wrapper = serialization.deserialize(storedSnapshot.bytes(), Snapshot.class).get();
         return SelectedSnapshot.create(
                 new SnapshotMetadata(
                         persistenceId, storedSnapshot.sequenceNr(), storedSnapshot.timestamp()),
-                snapshot.data());
+                wrapper.data());
     }
 
     @Override

@@ -132,7 +132,7 @@ class KryoCodecTest {
         var spec =
                 VmSpec.of(new VmName("web"), 512)
                         .withCpus(2)
-                        .withBoot(Optional.of(new KernelBoot("/k", "/i", "quiet")))
+                        .withKernelBoot(Optional.of(new KernelBoot("/k", "/i", "quiet")))
                         .withDisks(
                                 List.of(
                                         new DiskSpec(
@@ -172,7 +172,7 @@ class KryoCodecTest {
     }
 
     @Test
-    void errorForUnregisteredClassMentionsClassAndSetting() {
+    void unregisteredClassErrorNamesClassAndConfigKey() {
         assertThatThrownBy(() -> codec.manifest(new Unregistered("x")))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("KryoCodecTest$Unregistered")

@@ -123,7 +123,7 @@ class ReleaseCompatibilityTest {
          * second entry, keyed by manifest.
          */
         Map<Object, Class<?>> registeredTypes() throws ReflectiveOperationException {
-            var registered = new LinkedHashMap<Object, Class<?>>();
+            var typesByKey = new LinkedHashMap<Object, Class<?>>();
             for (var name : names.registrars()) {
                 var registrar = classLoader.loadClass(name);
                 var registerMethod =
@@ -136,30 +136,30 @@ class ReleaseCompatibilityTest {
                                 classLoader,
                                 registerMethod.getParameterTypes(),
                                 (_, _, arguments) -> {
-                                    captureRegistration(arguments, registered);
+                                    captureRegistration(arguments, typesByKey);
                                     return null;
                                 });
                 registerMethod.invoke(registrar.getConstructor().newInstance(), registry);
             }
-            return registered;
+            return typesByKey;
         }
 
         /**
          * Captures one call to the registry. The kind of call is inferred from its arguments,
          * because method names may differ between builds.
          */
-        private void captureRegistration(Object[] arguments, Map<Object, Class<?>> registered) {
+        private void captureRegistration(Object[] arguments, Map<Object, Class<?>> typesByKey) {
             if (!(arguments[0] instanceof Integer id)) {
                 return;
             }
             switch (arguments[1]) {
                 case String manifest -> {
-                    registered.put(id, (Class<?>) arguments[2]);
-                    registered.put(manifest, (Class<?>) arguments[2]);
+                    typesByKey.put(id, (Class<?>) arguments[2]);
+                    typesByKey.put(manifest, (Class<?>) arguments[2]);
                 }
-                case Class<?> type -> registered.put(id, type);
+                case Class<?> type -> typesByKey.put(id, type);
                 case Record defaults -> {
-                    registered.put(id, defaults.getClass());
+                    typesByKey.put(id, defaults.getClass());
                     extensibleRecords.put(
                             defaults.getClass(),
                             new ExtensibleRecord(defaults, (int) arguments[2]));
@@ -185,14 +185,14 @@ class ReleaseCompatibilityTest {
         }
 
         RandomValueGenerator valueGenerator() throws ReflectiveOperationException {
-            var states = new ArrayList<Class<?>>();
+            var stateTypes = new ArrayList<Class<?>>();
             for (var name : names.states()) {
-                states.add(classLoader.loadClass(name));
+                stateTypes.add(classLoader.loadClass(name));
             }
             return new RandomValueGenerator(
                     new Random(1),
                     Adapter.toTyped(system.deadLetters()),
-                    states,
+                    stateTypes,
                     Set.copyOf(registeredTypes().values())::contains);
         }
 
@@ -284,21 +284,21 @@ class ReleaseCompatibilityTest {
      * compared by position. This detects swapped components, which a round trip would hide by
      * swapping them back.
      */
-    private static boolean matches(Object sent, Object received) {
+    private static boolean hasSameContent(Object sent, Object received) {
         return switch (sent) {
             case Record _ -> {
                 var sentValues = RecordLayout.of(sent.getClass()).values(sent);
                 var receivedValues = RecordLayout.of(received.getClass()).values(received);
                 yield IntStream.range(0, Math.min(sentValues.length, receivedValues.length))
-                        .allMatch(i -> matches(sentValues[i], receivedValues[i]));
+                        .allMatch(i -> hasSameContent(sentValues[i], receivedValues[i]));
             }
             case Optional<?> value ->
-                    matches(value.stream().toList(), ((Optional<?>) received).stream().toList());
-            case Map<?, ?> map -> matches(map.entrySet(), ((Map<?, ?>) received).entrySet());
+                    hasSameContent(value.stream().toList(), ((Optional<?>) received).stream().toList());
+            case Map<?, ?> map -> hasSameContent(map.entrySet(), ((Map<?, ?>) received).entrySet());
             case Map.Entry<?, ?> entry ->
                     received instanceof Map.Entry<?, ?> receivedEntry
-                            && matches(entry.getKey(), receivedEntry.getKey())
-                            && matches(entry.getValue(), receivedEntry.getValue());
+                            && hasSameContent(entry.getKey(), receivedEntry.getKey())
+                            && hasSameContent(entry.getValue(), receivedEntry.getValue());
             case Collection<?> items ->
                     received instanceof Collection<?> receivedItems
                             && items.size() == receivedItems.size()
@@ -310,14 +310,14 @@ class ReleaseCompatibilityTest {
     }
 
     private static boolean hasMatch(Object sent, Collection<?> received) {
-        return received.stream().anyMatch(item -> matches(sent, item));
+        return received.stream().anyMatch(item -> hasSameContent(sent, item));
     }
 
     private static Optional<String> roundTripError(Node from, Node to, Object value) {
         try {
             var manifest = from.serializer().manifest(value);
             var received = to.serializer().fromBinary(from.serializer().toBinary(value), manifest);
-            if (!matches(value, received)) {
+            if (!hasSameContent(value, received)) {
                 return Optional.of(value + " was read as " + received);
             }
             var returned =

@@ -96,7 +96,7 @@ class StoredTypesTest {
     private static final VmSpec FORMAT_1_SPEC =
             VmSpec.of(WEB, 2048)
                     .withCpus(2)
-                    .withBoot(Optional.of(new KernelBoot("/boot/vmlinuz", "/boot/initrd", "quiet")))
+                    .withKernelBoot(Optional.of(new KernelBoot("/boot/vmlinuz", "/boot/initrd", "quiet")))
                     .withDisks(
                             List.of(
                                     new DiskSpec(
@@ -207,7 +207,7 @@ class StoredTypesTest {
                             .intent()
                             .withSpec(
                                     FORMAT_2_SPEC
-                                            .withBoot(FORMAT_1_SPEC.boot())
+                                            .withKernelBoot(FORMAT_1_SPEC.kernelBoot())
                                             .withNics(FORMAT_1_SPEC.nics())
                                             .withPlacement(
                                                     new Placement(
@@ -222,7 +222,7 @@ class StoredTypesTest {
             new ServerState.Server(
                     ALPHA, new Incarnation(3), "4f1c", 65536, Optional.of(LEASE_TERMS));
 
-    private static final QemuInfo QEMU =
+    private static final QemuInfo QEMU_INFO =
             new QemuInfo(
                     "11.1.3",
                     "pc-i440fx-11.1",
@@ -349,7 +349,7 @@ class StoredTypesTest {
                         "server.FencingProved/1",
                         new ServerEvent.FencingProved(
                                 TIMESTAMP, new Incarnation(3), FENCING_PROOF)),
-                Map.entry("server.QemuTold/1", new ServerEvent.QemuReported(TIMESTAMP, QEMU)),
+                Map.entry("server.QemuTold/1", new ServerEvent.QemuReported(TIMESTAMP, QEMU_INFO)),
                 Map.entry(
                         "server.ComponentsChanged/1",
                         new ServerEvent.ComponentsChanged(TIMESTAMP, COMPONENTS)),
@@ -426,7 +426,7 @@ class StoredTypesTest {
                 FAILURE_HISTORY,
                 suspension,
                 MAINTENANCE,
-                Optional.of(QEMU),
+                Optional.of(QEMU_INFO),
                 components,
                 missingPrerequisites);
     }
@@ -530,10 +530,10 @@ class StoredTypesTest {
         samples.put(
                 "cluster.SnapshotSaved/1",
                 new BackupPlanEvent.SnapshotSaved(
-                        TIMESTAMP, vm, snapshot.savedIn(ALPHA, "/backup/web-1")));
+                        TIMESTAMP, vm, snapshot.asSaved(ALPHA, "/backup/web-1")));
         samples.put(
                 "cluster.SnapshotFailed/1",
-                new BackupPlanEvent.SnapshotFailed(TIMESTAMP, vm, snapshot.failedWith("full")));
+                new BackupPlanEvent.SnapshotFailed(TIMESTAMP, vm, snapshot.asFailed("full")));
         samples.put(
                 "cluster.BackupRemoved/1",
                 new BackupPlanEvent.BackupRemoved(TIMESTAMP, vm, "id", "pre", "/backup/web-1"));
@@ -543,7 +543,7 @@ class StoredTypesTest {
         samples.putAll(
                 Map.of(
                         "cluster.BackupsPlanned/1",
-                        new BackupPlanEvent.BackupsPlanned(TIMESTAMP, vm, Optional.of(schedule)),
+                        new BackupPlanEvent.BackupPlanChanged(TIMESTAMP, vm, Optional.of(schedule)),
                         "cluster.BackupStored/1",
                         new BackupPlanEvent.BackupStored(
                                 TIMESTAMP,
@@ -606,7 +606,7 @@ class StoredTypesTest {
                         Optional.of("Cx8kmBDKJYlQCdWnYqJX6uAQ3dZ0Qc2e0yNqzqf5kTg="));
         return Map.of(
                 "cluster.KeyRenewalAsked/1",
-                new EncryptionEvent.KeyRenewalRequested(TIMESTAMP, ALPHA),
+                new EncryptionEvent.KeyRotationRequested(TIMESTAMP, ALPHA),
                 "cluster.EncryptionChosen/1",
                 new EncryptionEvent.EncryptionConfigured(TIMESTAMP, true),
                 "cluster.NodeKeyTold/1",

@@ -88,7 +88,7 @@ class EntityPersistenceTest {
         }
     }
 
-    private ActorRef<Persist> spawn(JournalActorSystem node) {
+    private ActorRef<Persist> spawnEntity(JournalActorSystem node) {
         Behavior<Persist> counter = Behaviors.setup(_ -> new Counter(persistenceId));
         return Adapter.spawnAnonymous(node.system, counter);
     }
@@ -105,9 +105,9 @@ class EntityPersistenceTest {
 
     @Test
     void staleWriterFailsAndStops() {
-        var entityOnA = spawn(nodeA);
+        var entityOnA = spawnEntity(nodeA);
         persist(nodeA, entityOnA, new TextEvent("one"));
-        var entityOnB = spawn(nodeB);
+        var entityOnB = spawnEntity(nodeB);
         persist(nodeB, entityOnB, new TextEvent("two"));
 
         // The entity on node A has seen only the first event.
@@ -125,7 +125,7 @@ class EntityPersistenceTest {
      */
     @Test
     void rejectsEventWhenGuardFails() {
-        var entity = spawn(nodeA);
+        var entity = spawnEntity(nodeA);
         persist(nodeA, entity, new TextEvent("one"));
         var probe = probe(nodeA);
         var guardedEvent = new GuardedSample(new ServerName("ghost"), new Incarnation(1));
@@ -136,7 +136,7 @@ class EntityPersistenceTest {
 
     @Test
     void rejectsUnregisteredEvent() {
-        var entity = spawn(nodeA);
+        var entity = spawnEntity(nodeA);
         var probe = probe(nodeA);
         entity.tell(new Persist(new UnregisteredEvent("x"), probe.ref()));
         probe.expectTerminated(entity, TIMEOUT);
@@ -145,11 +145,11 @@ class EntityPersistenceTest {
 
     @Test
     void recoversEventsAndSnapshotsOnAnotherNode() {
-        var entityOnA = spawn(nodeA);
+        var entityOnA = spawnEntity(nodeA);
         for (int i = 1; i <= 12; i++) {
             persist(nodeA, entityOnA, new TextEvent("w" + i));
         }
-        var entityOnB = spawn(nodeB);
+        var entityOnB = spawnEntity(nodeB);
         persist(nodeB, entityOnB, new TextEvent("w13"));
         assertThat(storedTexts()).hasSize(13).endsWith("w13");
     }
@@ -160,18 +160,18 @@ class EntityPersistenceTest {
         var appendCount = new AtomicInteger();
         var unsubscribe = feed.addAppendListener(appendCount::incrementAndGet);
         long initialOffset = feed.newestOffset();
-        var entity = spawn(nodeA);
+        var entity = spawnEntity(nodeA);
         persist(nodeA, entity, new TextEvent("x"));
         persist(nodeA, entity, new TextEvent("y"));
 
         await().atMost(TIMEOUT).until(() -> feed.newestOffset() >= initialOffset + 2);
         await().atMost(TIMEOUT).until(() -> appendCount.get() > 0);
         assertThat(storedTexts()).containsExactly("x", "y");
-        assertThat(entries(feed)).extracting(JournalFeed.Entry::sequenceNr).containsExactly(1L, 2L);
+        assertThat(entityEntries(feed)).extracting(JournalFeed.Entry::sequenceNr).containsExactly(1L, 2L);
         unsubscribe.run();
     }
 
-    private List<JournalFeed.Entry> entries(JournalFeed feed) {
+    private List<JournalFeed.Entry> entityEntries(JournalFeed feed) {
         return TestVoters.awaitResult(feed.read(1, 10_000)).stream()
                 .filter(entry -> entry.persistenceId().equals(persistenceId))
                 .toList();
@@ -186,11 +186,11 @@ class EntityPersistenceTest {
         var feed = JournalExtension.get(Adapter.toTyped(nodeB.system)).feed();
         await().atMost(TIMEOUT)
                 .until(() -> {
-                    var storedEntries = entries(feed);
+                    var storedEntries = entityEntries(feed);
                     return highestSequenceNr == 0
                             || (!storedEntries.isEmpty()
                                     && storedEntries.getLast().sequenceNr() == highestSequenceNr);
                 });
-        return entries(feed).stream().map(entry -> ((TextEvent) entry.event()).text()).toList();
+        return entityEntries(feed).stream().map(entry -> ((TextEvent) entry.event()).text()).toList();
     }
 }

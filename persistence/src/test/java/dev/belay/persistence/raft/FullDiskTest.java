@@ -34,7 +34,7 @@ class FullDiskTest {
     private static final int DISK_BYTES = 48 << 20;
 
     /** Leaves space for a few more writes. */
-    private static final int FREE_BYTES_AFTER_FILL = 3 << 20;
+    private static final int FREE_BYTES_ON_FILLED_DISK = 3 << 20;
 
     private static final byte[] LARGE_PAYLOAD = new byte[200_000];
 
@@ -79,9 +79,9 @@ class FullDiskTest {
     void keepsAcknowledgedWritesAndRecoversWhenTwoDisksFillUp() throws Exception {
         try (var voters = createVoters()) {
             voters.startVoter("a");
-            for (var name : List.of("b", "c")) {
-                mountSmallDisk(voters, name);
-                startVoterInOwnProcess(voters, name);
+            for (var voter : List.of("b", "c")) {
+                mountSmallDisk(voters, voter);
+                startVoterInOwnProcess(voters, voter);
             }
             var acknowledged = new ArrayList<>(List.of(writeWithRetry(voters.journal("a"))));
             awaitCaughtUp(voters, "b");
@@ -89,8 +89,8 @@ class FullDiskTest {
 
             fillDisk(voters, "b");
             fillDisk(voters, "c");
-            for (var name : List.of("b", "c")) {
-                awaitDiskFullExit(name, () -> tryToWrite(voters.journal("a"), acknowledged));
+            for (var voter : List.of("b", "c")) {
+                awaitDiskFullExit(voter, () -> tryToWrite(voters.journal("a"), acknowledged));
             }
             assertThatThrownBy(() ->
                             awaitResult(
@@ -98,10 +98,10 @@ class FullDiskTest {
                                             .append(appendCommand("vm|b", 1, LARGE_PAYLOAD))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class)
                     .hasMessageContaining("No quorum");
-            for (var name : List.of("b", "c")) {
-                startVoterInOwnProcess(voters, name);
+            for (var voter : List.of("b", "c")) {
+                startVoterInOwnProcess(voters, voter);
                 await().atMost(TIMEOUT)
-                        .until(() -> lastOutput(name, "problem").contains("is full"));
+                        .until(() -> lastOutput(voter, "problem").contains("is full"));
             }
             assertThatThrownBy(() -> awaitResult(voters.journal("a").highestSequenceNr("vm|a")))
                     .isInstanceOf(JournalException.Unavailable.class);
@@ -112,7 +112,7 @@ class FullDiskTest {
             await().atMost(TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() ->
-                            assertThat(sequenceNrs(voters.journal("a"))).containsAll(acknowledged));
+                            assertThat(storedSequenceNrs(voters.journal("a"))).containsAll(acknowledged));
             writeWithRetry(voters.journal("a"));
             awaitCaughtUp(voters, "b");
             awaitCaughtUp(voters, "c");
@@ -152,7 +152,7 @@ class FullDiskTest {
         }
     }
 
-    private static List<Long> sequenceNrs(RaftJournal journal) {
+    private static List<Long> storedSequenceNrs(RaftJournal journal) {
         return awaitResult(
                         journal.events(
                                 new Query.Events("vm|a", 1, Long.MAX_VALUE, 100_000, 1 << 28)))
@@ -161,8 +161,8 @@ class FullDiskTest {
                 .toList();
     }
 
-    private void awaitDiskFullExit(String name, Runnable whileWaiting) {
-        var process = Objects.requireNonNull(processes.get(name));
+    private void awaitDiskFullExit(String voter, Runnable whileWaiting) {
+        var process = Objects.requireNonNull(processes.get(voter));
         await().atMost(TIMEOUT)
                 .until(() -> {
                     whileWaiting.run();
@@ -171,48 +171,48 @@ class FullDiskTest {
         // The final output is read asynchronously.
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(lastOutput(name, "fatal")).contains("cluster log", "is full"));
+                        assertThat(lastOutput(voter, "fatal")).contains("cluster log", "is full"));
         assertThat(process.exitValue()).isEqualTo(3);
     }
 
-    private void awaitCaughtUp(TestVoters voters, String name) {
+    private void awaitCaughtUp(TestVoters voters, String voter) {
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(lastOutput(name, "status"))
+                        assertThat(lastOutput(voter, "status"))
                                 .startsWith(voters.journal("a").newestOffset() + " "));
     }
 
-    private String lastOutput(String name, String keyword) {
-        return outputByVoter.getOrDefault(name, Map.of()).getOrDefault(keyword, "");
+    private String lastOutput(String voter, String keyword) {
+        return outputByVoter.getOrDefault(voter, Map.of()).getOrDefault(keyword, "");
     }
 
-    private void startVoterInOwnProcess(TestVoters voters, String name) throws IOException {
+    private void startVoterInOwnProcess(TestVoters voters, String voter) throws IOException {
         var lines = new ConcurrentHashMap<String, String>();
-        outputByVoter.put(name, lines);
+        outputByVoter.put(voter, lines);
         processes.put(
-                name,
+                voter,
                 VoterProcess.start(
-                        voters.settings(name),
+                        voters.settings(voter),
                         line -> {
                             var tokens = line.split(" ", 2);
                             lines.put(tokens[0], tokens.length > 1 ? tokens[1] : "");
                         }));
     }
 
-    private void mountSmallDisk(TestVoters voters, String name) throws Exception {
-        var disk = Files.createDirectories(voters.directory(name));
+    private void mountSmallDisk(TestVoters voters, String voter) throws Exception {
+        var disk = Files.createDirectories(voters.directory(voter));
         run("mount", "-t", "tmpfs", "-o", "size=" + DISK_BYTES, "belay-test", disk.toString());
         disks.add(disk);
     }
 
-    private static void fillDisk(TestVoters voters, String name) throws IOException {
-        var disk = voters.directory(name);
+    private static void fillDisk(TestVoters voters, String voter) throws IOException {
+        var disk = voters.directory(voter);
         long freeBytes = Files.getFileStore(disk).getUsableSpace();
-        Files.write(disk.resolve("ballast"), new byte[(int) (freeBytes - FREE_BYTES_AFTER_FILL)]);
+        Files.write(disk.resolve("ballast"), new byte[(int) (freeBytes - FREE_BYTES_ON_FILLED_DISK)]);
     }
 
-    private static void freeUpSpace(TestVoters voters, String name) throws IOException {
-        Files.delete(voters.directory(name).resolve("ballast"));
+    private static void freeUpSpace(TestVoters voters, String voter) throws IOException {
+        Files.delete(voters.directory(voter).resolve("ballast"));
     }
 
     @AfterEach

@@ -102,9 +102,9 @@ class JournalContractTest {
         assertThat(written.writerUuid()).isEqualTo(writerUuid);
     }
 
-    private void replay(long from, long to, long max) {
+    private void replay(long from, long to, long maxCount) {
         journal.tell(
-                new ReplayMessages(from, to, max, persistenceId, receiver.getRef()),
+                new ReplayMessages(from, to, maxCount, persistenceId, receiver.getRef()),
                 ActorRef.noSender());
     }
 

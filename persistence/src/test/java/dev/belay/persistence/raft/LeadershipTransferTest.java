@@ -26,17 +26,17 @@ class LeadershipTransferTest {
     void transferNeitherLosesNorDuplicatesWrites() {
         try (var voters =
                 TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
-            var leader = voters.awaitLeader();
-            var follower = voters.anyJournalExcept(leader);
-            assertThat(follower.leaderCandidates())
+            var oldLeader = voters.awaitLeader();
+            var followerJournal = voters.anyJournalExcept(oldLeader);
+            assertThat(followerJournal.leaderCandidates())
                     .as("candidates reported by a follower")
                     .isEmpty();
-            awaitResult(follower.append(appendCommand("vm|a", 1, "1")));
+            awaitResult(followerJournal.append(appendCommand("vm|a", 1, "1")));
             await().atMost(TestVoters.TIMEOUT)
-                    .until(() -> voters.journal(leader).leaderCandidates().size() == 2);
+                    .until(() -> voters.journal(oldLeader).leaderCandidates().size() == 2);
             var successor =
                     voters.names().stream()
-                            .filter(name -> !name.equals(leader))
+                            .filter(name -> !name.equals(oldLeader))
                             .reduce((_, last) -> last)
                             .orElseThrow();
 
@@ -48,20 +48,20 @@ class LeadershipTransferTest {
                                 while (!stopWriting.get()) {
                                     last++;
                                     var command = appendCommand("vm|a", last, "" + last);
-                                    assertThat(awaitResult(follower.append(command)))
+                                    assertThat(awaitResult(followerJournal.append(command)))
                                             .isEqualTo(new JournalReply.Done());
                                 }
                                 return last;
                             },
                             Thread::startVirtualThread);
             voters.forceLeader(successor);
-            long offsetAfterTransfer = follower.newestOffset();
+            long offsetAfterTransfer = followerJournal.newestOffset();
             await().atMost(TestVoters.TIMEOUT)
-                    .until(() -> follower.newestOffset() > offsetAfterTransfer + 5);
+                    .until(() -> followerJournal.newestOffset() > offsetAfterTransfer + 5);
             stopWriting.set(true);
             int last = Math.toIntExact(writer.join());
 
-            assertThat(readEventTexts(voters.journal(leader), "vm|a"))
+            assertThat(readEventTexts(voters.journal(oldLeader), "vm|a"))
                     .hasSize(last)
                     .doesNotHaveDuplicates();
             assertThat(voters.awaitLeader()).isEqualTo(successor);

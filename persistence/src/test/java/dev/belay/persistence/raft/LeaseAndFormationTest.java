@@ -55,7 +55,7 @@ class LeaseAndFormationTest {
      * Returns a task that renews the lease in a loop. The task's result is the number of renewals
      * that started after the fencing and were wrongly granted.
      */
-    private static Callable<Integer> renewRepeatedly(
+    private static Callable<Integer> renewalLoop(
             RaftJournal journal,
             Incarnation incarnation,
             AtomicBoolean fenced,
@@ -96,7 +96,7 @@ class LeaseAndFormationTest {
                     var journal = voters.journal(voters.names().get(i % 3));
                     lateGrantCounts.add(
                             executor.submit(
-                                    renewRepeatedly(journal, incarnation, fenced, grantCount)));
+                                    renewalLoop(journal, incarnation, fenced, grantCount)));
                 }
                 org.awaitility.Awaitility.await()
                         .atMost(TestVoters.TIMEOUT)

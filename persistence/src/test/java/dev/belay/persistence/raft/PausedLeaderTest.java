@@ -51,7 +51,7 @@ class PausedLeaderTest {
 
     private final List<Long> requestTimes = new CopyOnWriteArrayList<>();
 
-    private record Renewal(long requestNanos, Verdict verdict) {}
+    private record Renewal(long requestedAtNanos, Verdict verdict) {}
 
     private final List<Renewal> renewals = new CopyOnWriteArrayList<>();
 
@@ -118,18 +118,18 @@ class PausedLeaderTest {
         }
     }
 
-    private static JournalSettings asSoleFounder(JournalSettings founder) {
-        var address = String.valueOf(founder.voters().get(founder.node()));
+    private static JournalSettings asSoleFounder(JournalSettings settings) {
+        var address = String.valueOf(settings.voters().get(settings.node()));
         return new JournalSettings(
-                founder.node(),
-                Map.of(founder.node(), address),
+                settings.node(),
+                Map.of(settings.node(), address),
                 JournalSettings.BootstrapMode.CREATE,
-                founder.directory(),
-                founder.electionTimeoutMin(),
+                settings.directory(),
+                settings.electionTimeoutMin(),
                 Duration.ofSeconds(8),
-                founder.attemptTimeout(),
-                founder.requestTimeout(),
-                founder.snapshotThreshold());
+                settings.attemptTimeout(),
+                settings.requestTimeout(),
+                settings.snapshotThreshold());
     }
 
     private TestVoters createVoters(List<Integer> ports, boolean joinExistingGroup) {
@@ -170,23 +170,23 @@ class PausedLeaderTest {
         signal(processC, "STOP");
         proxies.forEach(PausableTcpProxy::pause);
         append(voters, 2, new JournalGuard.Fences(ALPHA, INCARNATION));
-        long fencedNanos = System.nanoTime();
+        long fencedAtNanos = System.nanoTime();
         signal(processC, "CONT");
         await().atMost(TestVoters.TIMEOUT)
                 .until(() ->
                         requestTimes.stream()
-                                        .filter(requestNanos -> requestNanos > fencedNanos)
+                                        .filter(requestedAtNanos -> requestedAtNanos > fencedAtNanos)
                                         .count()
                                 >= 10);
         proxies.forEach(PausableTcpProxy::resume);
 
-        await().atMost(TestVoters.TIMEOUT).until(() -> verdictsSince(fencedNanos).size() >= 10);
-        assertThat(verdictsSince(fencedNanos)).containsOnly(Verdict.FENCED);
+        await().atMost(TestVoters.TIMEOUT).until(() -> verdictsSince(fencedAtNanos).size() >= 10);
+        assertThat(verdictsSince(fencedAtNanos)).containsOnly(Verdict.FENCED);
     }
 
     private List<Verdict> verdictsSince(long sinceNanos) {
         return renewals.stream()
-                .filter(renewal -> renewal.requestNanos() > sinceNanos)
+                .filter(renewal -> renewal.requestedAtNanos() > sinceNanos)
                 .map(Renewal::verdict)
                 .toList();
     }

@@ -56,7 +56,7 @@ class ReleasedLogTest {
     @ParameterizedTest
     @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})
     void appliesAllCommandsAndReadsAllEvents(String release) throws Exception {
-        var expectedTypeMatcher =
+        var eventTypeMatcher =
                 Pattern.compile("\"event\":\\{\"type\":\"(\\w+)\"")
                         .matcher(
                                 Files.readString(
@@ -65,9 +65,9 @@ class ReleasedLogTest {
         assertThat(replayedEventTypes(release))
                 .isNotEmpty()
                 .isEqualTo(
-                        expectedTypeMatcher
+                        eventTypeMatcher
                                 .results()
-                                .map((MatchResult event) -> event.group(1))
+                                .map((MatchResult match) -> match.group(1))
                                 .toList());
     }
 

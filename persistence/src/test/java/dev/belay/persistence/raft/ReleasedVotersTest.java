@@ -41,7 +41,7 @@ class ReleasedVotersTest {
     // when renaming.
     private static final String RAFT_PACKAGE = "dev.belay.persistence.raft.";
     private static final int SAMPLE_COUNT = 2000;
-    private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
+    private static final List<String> VOTER_NAMES = List.of("alpha", "bravo", "web");
     private static final ReleaseClassLoader PREVIOUS_RELEASE =
             ReleaseClassLoader.forPreviousRelease();
 
@@ -84,7 +84,7 @@ class ReleasedVotersTest {
 
     @Test
     void previousReleaseDecodesMessagesOfCurrentBuild() throws Exception {
-        for (var bytes : currentBuildCommands()) {
+        for (var bytes : commandsFromCurrentBuild()) {
             assertThat(roundTripThroughPreviousRelease("CommandCodec", bytes)).isEqualTo(bytes);
         }
         var generator = new RandomValueGenerator(new Random(1));
@@ -101,7 +101,7 @@ class ReleasedVotersTest {
         }
     }
 
-    private static List<byte[]> currentBuildCommands() {
+    private static List<byte[]> commandsFromCurrentBuild() {
         var generator = new RandomValueGenerator(new Random(2));
         var commands = new ArrayList<byte[]>();
         while (commands.size() < SAMPLE_COUNT) {
@@ -114,7 +114,7 @@ class ReleasedVotersTest {
         return commands;
     }
 
-    private static List<byte[]> previousReleaseCommands() throws ReflectiveOperationException {
+    private static List<byte[]> commandsFromPreviousRelease() throws ReflectiveOperationException {
         var requestClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "CommandCodec$Request");
         var constructor =
                 requestClass.getDeclaredConstructor(
@@ -142,8 +142,8 @@ class ReleasedVotersTest {
     /** Any difference would make the voters diverge silently. */
     @Test
     void bothBuildsReachSameState() throws Exception {
-        var commands = previousReleaseCommands();
-        commands.addAll(currentBuildCommands());
+        var commands = commandsFromPreviousRelease();
+        commands.addAll(commandsFromCurrentBuild());
 
         var previousReleaseSnapshot = writeSnapshotWithPreviousRelease(commands);
         var currentSnapshot = writeSnapshotWithCurrentBuild(commands);
@@ -159,7 +159,7 @@ class ReleasedVotersTest {
     private Path writeSnapshotWithCurrentBuild(List<byte[]> commands) throws IOException {
         var file = directory.resolve("current.snapshot");
         try (var store = JournalStore.open(directory.resolve("current.mv"))) {
-            var logic = new JournalLogic(store, VOTERS);
+            var logic = new JournalLogic(store, VOTER_NAMES);
             for (int i = 0; i < commands.size(); i++) {
                 logic.apply(i + 1L, commands.get(i));
             }
@@ -182,7 +182,7 @@ class ReleasedVotersTest {
                             .loadClass(RAFT_PACKAGE + "JournalLogic")
                             .getDeclaredConstructor(storeClass, Collection.class);
             constructor.setAccessible(true);
-            var logic = constructor.newInstance(store, VOTERS);
+            var logic = constructor.newInstance(store, VOTER_NAMES);
             var apply = previousReleaseMethod("JournalLogic", "apply", long.class, byte[].class);
             for (int i = 0; i < commands.size(); i++) {
                 apply.invoke(logic, i + 1L, commands.get(i));

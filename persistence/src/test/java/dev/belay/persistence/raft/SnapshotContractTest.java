@@ -44,7 +44,7 @@ class SnapshotContractTest {
     private static JournalActorSystem node;
     private static ActorRef store;
 
-    private final String entityId = "snapshots-" + UUID.randomUUID();
+    private final String persistenceId = "snapshots-" + UUID.randomUUID();
     private final List<SnapshotMetadata> savedSnapshots = new ArrayList<>();
     private TestKit sender;
 
@@ -65,7 +65,7 @@ class SnapshotContractTest {
     void saveFiveSnapshots() {
         sender = new TestKit(node.system);
         for (int i = 1; i <= 5; i++) {
-            savedSnapshots.add(save(SnapshotMetadata.apply(entityId, i + 10), "s-" + i));
+            savedSnapshots.add(save(SnapshotMetadata.apply(persistenceId, i + 10), "s-" + i));
         }
     }
 
@@ -79,14 +79,14 @@ class SnapshotContractTest {
     }
 
     private void assertLoadsNothing(
-            String persistenceId, SnapshotSelectionCriteria criteria, long toSequenceNr) {
-        send(new LoadSnapshot(persistenceId, criteria, toSequenceNr));
+            String id, SnapshotSelectionCriteria criteria, long toSequenceNr) {
+        send(new LoadSnapshot(id, criteria, toSequenceNr));
         sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.empty(), toSequenceNr));
     }
 
     private void assertLoadsNthSnapshot(
             SnapshotSelectionCriteria criteria, long toSequenceNr, int n) {
-        send(new LoadSnapshot(entityId, criteria, toSequenceNr));
+        send(new LoadSnapshot(persistenceId, criteria, toSequenceNr));
         var expected = SelectedSnapshot.create(savedSnapshots.get(n - 1), "s-" + n);
         sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.apply(expected), toSequenceNr));
     }
@@ -106,13 +106,13 @@ class SnapshotContractTest {
 
     @Test
     void loadsNothingOutsideTimestampRange() {
-        assertLoadsNothing(entityId, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
+        assertLoadsNothing(persistenceId, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
     }
 
     @Test
     void loadsNothingOutsideSequenceNrRange() {
-        assertLoadsNothing(entityId, upTo(7), UNBOUNDED);
-        assertLoadsNothing(entityId, LATEST, 7);
+        assertLoadsNothing(persistenceId, upTo(7), UNBOUNDED);
+        assertLoadsNothing(persistenceId, LATEST, 7);
     }
 
     @Test
@@ -139,7 +139,7 @@ class SnapshotContractTest {
     void deletesSnapshotBySequenceNr() {
         var eventStreamProbe = new TestKit(node.system);
         node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteSnapshot.class);
-        var metadata = SnapshotMetadata.apply(entityId, savedSnapshots.get(2).sequenceNr(), 0);
+        var metadata = SnapshotMetadata.apply(persistenceId, savedSnapshots.get(2).sequenceNr(), 0);
         var delete = new DeleteSnapshot(metadata);
         send(delete);
         eventStreamProbe.expectMsg(TIMEOUT, delete);
@@ -151,20 +151,20 @@ class SnapshotContractTest {
     void deletesAllUpToSequenceNrAndTimestamp() {
         var eventStreamProbe = new TestKit(node.system);
         node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteSnapshots.class);
-        var delete = new DeleteSnapshots(entityId, upTo(savedSnapshots.get(2)));
+        var delete = new DeleteSnapshots(persistenceId, upTo(savedSnapshots.get(2)));
         send(delete);
         eventStreamProbe.expectMsg(TIMEOUT, delete);
         sender.expectMsg(TIMEOUT, new DeleteSnapshotsSuccess(upTo(savedSnapshots.get(2))));
-        assertLoadsNothing(entityId, upTo(savedSnapshots.get(2)), UNBOUNDED);
+        assertLoadsNothing(persistenceId, upTo(savedSnapshots.get(2)), UNBOUNDED);
         assertLoadsNthSnapshot(upTo(savedSnapshots.get(3)), UNBOUNDED, 4);
     }
 
     @Test
-    void keepsSnapshotNewerThanTimestampBound() {
+    void doesNotDeleteSnapshotNewerThanTimestampBound() {
         var fourth = savedSnapshots.get(3);
         var criteria =
                 SnapshotSelectionCriteria.create(fourth.sequenceNr(), fourth.timestamp() - 1);
-        send(new DeleteSnapshots(entityId, criteria));
+        send(new DeleteSnapshots(persistenceId, criteria));
         sender.expectMsg(TIMEOUT, new DeleteSnapshotsSuccess(criteria));
         assertLoadsNthSnapshot(upTo(fourth), UNBOUNDED, 4);
     }
@@ -180,21 +180,21 @@ class SnapshotContractTest {
     }
 
     private SelectedSnapshot load(SnapshotSelectionCriteria criteria) {
-        send(new LoadSnapshot(entityId, criteria, UNBOUNDED));
+        send(new LoadSnapshot(persistenceId, criteria, UNBOUNDED));
         return sender.expectMsgClass(TIMEOUT, LoadSnapshotResult.class).snapshot().get();
     }
 
     @Test
     void savesLargeSnapshot() {
         var largeSnapshot = "0".repeat(1 << 20);
-        save(SnapshotMetadata.apply(entityId, 100), largeSnapshot);
+        save(SnapshotMetadata.apply(persistenceId, 100), largeSnapshot);
         assertThat(load(LATEST).snapshot()).isEqualTo(largeSnapshot);
     }
 
     @Test
     void serializesSnapshots() {
         org.apache.pekko.actor.typed.ActorRef<String> ref = Adapter.toTyped(sender.getRef());
-        save(SnapshotMetadata.apply(entityId, 100), new ActorRefEvent(ref));
+        save(SnapshotMetadata.apply(persistenceId, 100), new ActorRefEvent(ref));
         assertThat(load(LATEST).snapshot()).isEqualTo(new ActorRefEvent(ref));
     }
 }

@@ -39,16 +39,16 @@ class StalledLeaderDiskTest {
     @Test
     void leadershipMovesAndWritesContinueWhenLeaderDiskStalls() throws Exception {
         try (var voters = TestVoters.createUnstarted(directory, 3, settings -> settings)) {
-            for (var name : voters.names()) {
-                mountLoopDisk(voters, name);
-                voters.startVoter(name);
+            for (var voter : voters.names()) {
+                mountLoopDisk(voters, voter);
+                voters.startVoter(voter);
             }
             long eventCount = appendNextEvent(voters, voters.awaitLeader(), 0);
             var stalledVoter = voters.awaitLeader();
             var healthyVoters =
-                    voters.names().stream().filter(name -> !name.equals(stalledVoter)).toList();
+                    voters.names().stream().filter(voter -> !voter.equals(stalledVoter)).toList();
 
-            freeze(voters, stalledVoter);
+            freezeDisk(voters, stalledVoter);
             try {
                 eventCount = appendNextEvent(voters, healthyVoters.getFirst(), eventCount);
                 await().atMost(TIMEOUT)
@@ -65,14 +65,14 @@ class StalledLeaderDiskTest {
                         .asString()
                         .contains("stalled");
             } finally {
-                thaw(voters, stalledVoter);
+                thawDisk(voters, stalledVoter);
             }
 
             eventCount = appendNextEvent(voters, stalledVoter, eventCount);
             long expectedOffset = eventCount;
-            for (var name : voters.names()) {
+            for (var voter : voters.names()) {
                 await().atMost(TIMEOUT)
-                        .until(() -> voters.journal(name).newestOffset() == expectedOffset);
+                        .until(() -> voters.journal(voter).newestOffset() == expectedOffset);
             }
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -83,7 +83,7 @@ class StalledLeaderDiskTest {
      * is on another file system and keeps working.
      */
     @Test
-    void leaderRenewsLeasesWhileItsStoreIsStalled() throws Exception {
+    void leaderRenewsLeasesWhileItsJournalStoreIsStalled() throws Exception {
         try (var voters =
                 TestVoters.createUnstarted(
                         directory,
@@ -92,18 +92,18 @@ class StalledLeaderDiskTest {
                         settings ->
                                 settings.withElectionTimeouts(
                                         Duration.ofSeconds(3), Duration.ofSeconds(5)))) {
-            for (var name : voters.names()) {
-                mountLoopDisk(voters, name);
-                var logDirectory = Files.createDirectories(voters.directory(name).resolve("raft"));
+            for (var voter : voters.names()) {
+                mountLoopDisk(voters, voter);
+                var logDirectory = Files.createDirectories(voters.directory(voter).resolve("raft"));
                 run("mount", "-t", "tmpfs", "belay-test", logDirectory.toString());
                 mountPoints.addFirst(logDirectory);
-                voters.startVoter(name);
+                voters.startVoter(voter);
             }
             appendNextEvent(voters, voters.awaitLeader(), 0);
             var stalledVoter = voters.awaitLeader();
             var follower = voters.anyJournalExcept(stalledVoter);
 
-            freeze(voters, stalledVoter);
+            freezeDisk(voters, stalledVoter);
             try {
                 for (int i = 0; i < ENTRIES_TO_FORCE_STORE_WRITE; i++) {
                     var _ = voters.journal(stalledVoter).append(appendCommand("vm|" + i, 1, "x"));
@@ -116,7 +116,7 @@ class StalledLeaderDiskTest {
                 assertThat(awaitResult(follower.renew(new ServerName("alpha"), new Incarnation(1))))
                         .isNotNull();
             } finally {
-                thaw(voters, stalledVoter);
+                thawDisk(voters, stalledVoter);
             }
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -127,41 +127,41 @@ class StalledLeaderDiskTest {
      * retried while its outcome is unknown. If a retry conflicts because the event already exists,
      * an earlier attempt succeeded.
      */
-    private static long appendNextEvent(TestVoters voters, String name, long eventCount) {
+    private static long appendNextEvent(TestVoters voters, String voter, long eventCount) {
         var command = appendCommand("vm|a", eventCount + 1, "x");
         var successReplies =
                 List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
         await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(JournalException.OutcomeUnknown.class)
                 .until(() ->
-                        successReplies.contains(awaitResult(voters.journal(name).append(command))));
+                        successReplies.contains(awaitResult(voters.journal(voter).append(command))));
         return eventCount + 1;
     }
 
-    private void mountLoopDisk(TestVoters voters, String name) throws Exception {
-        var image = directory.resolve(name + ".img");
+    private void mountLoopDisk(TestVoters voters, String voter) throws Exception {
+        var image = directory.resolve(voter + ".img");
         try (var file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(DISK_BYTES);
         }
         run("mkfs.ext4", "-q", image.toString());
-        var disk = Files.createDirectories(voters.directory(name));
-        run("mount", "-o", "loop", image.toString(), disk.toString());
-        mountPoints.addFirst(disk);
+        var mountPoint = Files.createDirectories(voters.directory(voter));
+        run("mount", "-o", "loop", image.toString(), mountPoint.toString());
+        mountPoints.addFirst(mountPoint);
     }
 
-    private static void freeze(TestVoters voters, String name) throws Exception {
-        run("fsfreeze", "--freeze", voters.directory(name).toString());
+    private static void freezeDisk(TestVoters voters, String voter) throws Exception {
+        run("fsfreeze", "--freeze", voters.directory(voter).toString());
     }
 
-    private static void thaw(TestVoters voters, String name) throws Exception {
-        run("fsfreeze", "--unfreeze", voters.directory(name).toString());
+    private static void thawDisk(TestVoters voters, String voter) throws Exception {
+        run("fsfreeze", "--unfreeze", voters.directory(voter).toString());
     }
 
     @AfterEach
     void cleanUp() throws Exception {
-        for (var disk : mountPoints) {
+        for (var mountPoint : mountPoints) {
             // Unmount lazily, because a closed voter may still have a file open.
-            run("umount", "--lazy", disk.toString());
+            run("umount", "--lazy", mountPoint.toString());
         }
     }
 

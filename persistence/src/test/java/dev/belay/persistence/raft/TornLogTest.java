@@ -24,7 +24,7 @@ class TornLogTest {
             for (int i = 1; i <= 5; i++) {
                 awaitResult(voters.journal("a").append(appendCommand("vm|a", i, new byte[5_000])));
             }
-            awaitVoterCAtOffset(voters, 5);
+            awaitOffsetOnVoterC(voters, 5);
             voters.stopVoter("c");
             corruptLogTail(voters.directory("c"));
 
@@ -40,11 +40,11 @@ class TornLogTest {
             awaitResult(voters.journal("a").readmit("c"));
             voters.startVoter("c");
             awaitResult(voters.journal("a").append(appendCommand("vm|a", 6, "x")));
-            awaitVoterCAtOffset(voters, 6);
+            awaitOffsetOnVoterC(voters, 6);
         }
     }
 
-    private static void awaitVoterCAtOffset(TestVoters voters, long offset) {
+    private static void awaitOffsetOnVoterC(TestVoters voters, long offset) {
         await().atMost(TestVoters.TIMEOUT)
                 .until(() -> voters.journal("c").newestOffset() == offset);
     }

@@ -94,8 +94,8 @@ class VoterChangeTest {
     @Test
     void replacesDeadVoterWhileWritesContinue() {
         try (var voters = createVoters("a", "b.2", "c.3", "d.4")) {
-            for (var name : List.of("a", "b.2", "c.3")) {
-                voters.startVoter(name);
+            for (var voterId : List.of("a", "b.2", "c.3")) {
+                voters.startVoter(voterId);
             }
             changeVotersAndWait(voters, "a", "b.2", "c.3");
             var stopWriting = new AtomicBoolean();
@@ -130,9 +130,9 @@ class VoterChangeTest {
             appendEvent(voters.journal("a"), 1);
             long eventCount = 1;
             for (int round = 0; round < 6; round++) {
-                for (var name : List.of("a", "b.2", "c.3")) {
-                    if (!voters.runningNames().contains(name)) {
-                        voters.startVoter(name);
+                for (var voterId : List.of("a", "b.2", "c.3")) {
+                    if (!voters.runningNames().contains(voterId)) {
+                        voters.startVoter(voterId);
                     }
                 }
                 requestVoterChange(voters, "a", "b.2", "c.3");
@@ -182,9 +182,9 @@ class VoterChangeTest {
                     .pollInterval(POLL_INTERVAL)
                     .until(() -> {
                         for (var errors = voters.fatalErrors; !errors.isEmpty(); ) {
-                            var name = errors.removeFirst().split(":")[0];
-                            voters.stopVoter(name);
-                            voters.startVoter(name);
+                            var voterId = errors.removeFirst().split(":")[0];
+                            voters.stopVoter(voterId);
+                            voters.startVoter(voterId);
                         }
                         requestVoterChange(voters, "a", "b.2", "d.4");
                         return voterIdsSeenBy(voters, "a").equals(Set.of("a", "b.2", "d.4"));
@@ -251,8 +251,8 @@ class VoterChangeTest {
     private void requestVoterChange(TestVoters voters, String... ids) {
         var desiredVoters = new TreeMap<>(addresses);
         desiredVoters.keySet().retainAll(Set.of(ids));
-        for (var name : voters.runningNames()) {
-            var _ = voters.journal(name).changeVoters(desiredVoters);
+        for (var voterId : voters.runningNames()) {
+            var _ = voters.journal(voterId).changeVoters(desiredVoters);
         }
     }
 
@@ -263,13 +263,13 @@ class VoterChangeTest {
                     requestVoterChange(voters, ids);
                     return voters.runningNames().stream()
                             .filter(Set.of(ids)::contains)
-                            .allMatch(name -> voterIdsSeenBy(voters, name).equals(Set.of(ids)));
+                            .allMatch(voterId -> voterIdsSeenBy(voters, voterId).equals(Set.of(ids)));
                 });
     }
 
-    private static Set<String> voterIdsSeenBy(TestVoters voters, String name) {
+    private static Set<String> voterIdsSeenBy(TestVoters voters, String voterId) {
         try {
-            return voters.journal(name).voterIds().stream().collect(Collectors.toSet());
+            return voters.journal(voterId).voterIds().stream().collect(Collectors.toSet());
         } catch (IOException _) {
             return Set.of();
         }

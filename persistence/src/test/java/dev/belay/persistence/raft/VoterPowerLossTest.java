@@ -108,9 +108,9 @@ class VoterPowerLossTest {
 
     private static long writeDuringOutage(TestVoters voters, long eventCount)
             throws InterruptedException {
-        long deadline = System.nanoTime() + OUTAGE_DURATION.toNanos();
+        long deadlineNanos = System.nanoTime() + OUTAGE_DURATION.toNanos();
         long newEventCount = eventCount;
-        while (System.nanoTime() < deadline) {
+        while (System.nanoTime() < deadlineNanos) {
             newEventCount = appendEvent(voters, newEventCount);
             Thread.sleep(200);
         }

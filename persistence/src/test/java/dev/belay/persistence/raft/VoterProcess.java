@@ -36,7 +36,7 @@ final class VoterProcess {
     /** Printed once the journal has started. */
     static final String STARTED_LINE = "up";
 
-    private static final String CHANGE_PREFIX = "change ";
+    private static final String CHANGE_VOTERS_PREFIX = "change ";
 
     private VoterProcess() {}
 
@@ -88,7 +88,7 @@ final class VoterProcess {
      *     and {@code name=host:port} of each voter
      */
     public static void main(String[] arguments) throws Exception {
-        var voters = parseAddresses(Arrays.copyOfRange(arguments, 5, arguments.length));
+        var voters = parseVoters(Arrays.copyOfRange(arguments, 5, arguments.length));
         var journal =
                 RaftJournal.start(
                         JournalSettings.of(arguments[0], voters, Path.of(arguments[1]))
@@ -114,11 +114,11 @@ final class VoterProcess {
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
                 .lines()
                 .forEach(line -> {
-                    if (line.startsWith(CHANGE_PREFIX)) {
+                    if (line.startsWith(CHANGE_VOTERS_PREFIX)) {
                         var _ =
                                 journal.changeVoters(
-                                        parseAddresses(
-                                                line.substring(CHANGE_PREFIX.length()).split(" ")));
+                                        parseVoters(
+                                                line.substring(CHANGE_VOTERS_PREFIX.length()).split(" ")));
                         return;
                     }
                     var _ =
@@ -128,7 +128,7 @@ final class VoterProcess {
         Runtime.getRuntime().halt(0);
     }
 
-    private static Map<String, String> parseAddresses(String[] voters) {
+    private static Map<String, String> parseVoters(String[] voters) {
         return Arrays.stream(voters)
                 .map(voter -> voter.split("=", 2))
                 .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
@@ -141,7 +141,7 @@ final class VoterProcess {
     static String changeVotersLine(Map<String, String> voters) {
         return voters.entrySet().stream()
                 .map(voter -> voter.getKey() + "=" + voter.getValue())
-                .collect(Collectors.joining(" ", CHANGE_PREFIX, "\n"));
+                .collect(Collectors.joining(" ", CHANGE_VOTERS_PREFIX, "\n"));
     }
 
     private static void printStatusIfChanged(

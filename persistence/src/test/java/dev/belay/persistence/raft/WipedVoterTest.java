@@ -37,7 +37,7 @@ class WipedVoterTest {
     @Test
     void wipedVoterDoesNotVoteAndOthersContinue() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             appendEvent(voters.journal("a"), 1);
             wipe(voters, "b");
 
@@ -65,7 +65,7 @@ class WipedVoterTest {
     @Test
     void wipedVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             voters.stopVoter("c");
             appendEvent(voters.journal("a"), 1);
             voters.stopVoter("a");
@@ -89,7 +89,7 @@ class WipedVoterTest {
     @Test
     void detectsWipedVoterWhilePeersRebuildTheirStores() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             voters.stopVoter("c");
             appendEvent(voters.journal("a"), 1);
             voters.stopAll();
@@ -113,7 +113,7 @@ class WipedVoterTest {
     @Test
     void allVotersRecoverAfterPowerCut() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             appendEvent(voters.journal("a"), 1);
             voters.stopAll();
             for (var name : voters.names()) {
@@ -131,7 +131,7 @@ class WipedVoterTest {
     @Test
     void readmittedVoterResyncsAndCountsTowardMajority() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             for (int i = 1; i <= 30; i++) {
                 appendEvent(voters.journal("a"), i);
             }
@@ -169,7 +169,7 @@ class WipedVoterTest {
                                         ? settings.withRequestTimeouts(
                                                 settings.attemptTimeout(), Duration.ofSeconds(3))
                                         : settings)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             appendEvent(voters.journal("a"), 1);
             wipe(voters, "b");
             awaitResult(voters.journal("a").readmit("b"));
@@ -195,7 +195,7 @@ class WipedVoterTest {
     @Test
     void refusesToReadmitIntactOrUnknownVoter() {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             assertThatThrownBy(() -> awaitResult(voters.journal("a").readmit("b")))
                     .isInstanceOf(JournalException.Refused.class)
                     .hasMessageContaining("still has its copy");
@@ -213,7 +213,7 @@ class WipedVoterTest {
     @Test
     void readmittedVoterWithIntactDataRejoins() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
-            awaitAllRegistered(voters);
+            awaitAllHaveParticipated(voters);
             appendEvent(voters.journal("a"), 1);
             voters.stopVoter("b");
             awaitResult(voters.journal("a").readmit("b"));
@@ -297,7 +297,7 @@ class WipedVoterTest {
                 .isEqualTo(new JournalReply.Done());
     }
 
-    private static void awaitAllRegistered(TestVoters voters) {
+    private static void awaitAllHaveParticipated(TestVoters voters) {
         await().atMost(TestVoters.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->

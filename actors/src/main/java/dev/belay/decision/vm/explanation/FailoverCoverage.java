@@ -93,7 +93,7 @@ final class FailoverCoverage {
     }
 
     /** Explains why the mirror's server could not start the VM. */
-    static String describeMirrorObstacle(Running state, ClusterView view) {
+    static String explainWhyMirrorServerCannotStartVm(Running state, ClusterView view) {
         return memoryShortage(state, view).isPresent()
                 ? describeMissingFailoverTarget(state, state.replicaId().server(), view)
                 : "Blocked by "
@@ -117,14 +117,14 @@ final class FailoverCoverage {
         return names.isEmpty() ? last : String.join(", ", names) + " and " + last;
     }
 
-    static String failoverDisabledWarning(ClusterView view) {
+    static String failoverDisarmedWarning(ClusterView view) {
         return view.disarmPeriod()
                 .map(disarmPeriod -> " Not protected, because " + disarmPeriod.describe() + ".")
                 .orElse("");
     }
 
-    static boolean wouldLoseQuorum(ReplicaId replicaId, ClusterView view) {
-        return !view.quorum().canLose(replicaId.server());
+    static boolean wouldLoseQuorumWithout(ReplicaId replicaId, ClusterView view) {
+        return !view.quorum().canAffordToLose(replicaId.server());
     }
 
     /** Returns a warning if any of these replicas is on a server that the quorum depends on. */

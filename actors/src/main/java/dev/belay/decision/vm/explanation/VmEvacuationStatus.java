@@ -51,10 +51,10 @@ public record VmEvacuationStatus(
      */
     public static List<VmEvacuationStatus> of(
             Registered server, Maintenance maintenance, List<Present> vms, ClusterView view) {
-        var name = server.server().name();
+        var serverName = server.server().name();
         var statuses = new ArrayList<VmEvacuationStatus>();
         vms.forEach(vm ->
-                statusOfVm(name, maintenance, vm, view)
+                statusOfVm(serverName, maintenance, vm, view)
                         .map(status -> status.withBlockingJobs(vm, view))
                         .ifPresent(statuses::add));
         ServerState.asLive(server)
@@ -95,26 +95,26 @@ public record VmEvacuationStatus(
 
     private static Optional<VmEvacuationStatus> statusOfVm(
             ServerName server, Maintenance maintenance, Present state, ClusterView view) {
-        var vm = state.name();
+        var vmName = state.name();
         return switch (state) {
             case Running s when isOn(s.replicaId(), server) ->
-                    Optional.of(whileRunning(s, maintenance, view));
+                    Optional.of(statusWhileRunning(s, maintenance, view));
             case Running s
                     when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
-                    Optional.of(inProgress(vm, "dropping its mirror on this server"));
+                    Optional.of(inProgress(vmName, "dropping its mirror on this server"));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.replicaId(), server)
                             && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.replicaId(), view) ->
                     Optional.of(
-                            whileSyncingMirror(
+                            statusWhileSyncingMirror(
                                     s.vm(), s.replicaId(), s.candidate(), maintenance, view));
             case Syncing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.primary(), server)
                             && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.primary(), view) ->
                     Optional.of(
-                            whileSyncingMirror(
+                            statusWhileSyncingMirror(
                                     s.vm(),
                                     s.primary(),
                                     s.secondary().server(),
@@ -123,46 +123,46 @@ public record VmEvacuationStatus(
             case Pairing s when isOn(s.replicaId(), server) ->
                     Optional.of(
                             inProgress(
-                                    vm,
+                                    vmName,
                                     "reserving memory on server %s for the migration"
                                             .formatted(s.candidate())));
             case Syncing s when isOn(s.primary(), server) ->
                     Optional.of(
                             inProgress(
-                                    vm,
+                                    vmName,
                                     "live-migrating to server %s"
                                             .formatted(s.secondary().server())));
             case Syncing s when isOn(s.secondary(), server) ->
-                    Optional.of(inProgress(vm, "stopping its secondary on this server"));
+                    Optional.of(inProgress(vmName, "stopping its secondary on this server"));
             case Lockstep s when isOn(s.primary(), server) ->
                     Optional.of(
-                            whileInLockstep(
+                            statusInLockstep(
                                     s,
                                     s.secondary().server(),
                                     "switching over to server " + s.secondary().server(),
                                     view));
             case Lockstep s when isOn(s.secondary(), server) ->
                     Optional.of(
-                            whileInLockstep(
+                            statusInLockstep(
                                     s,
                                     s.primary().server(),
                                     "stopping its secondary on this server",
                                     view));
             case GoingSolo s when isOn(s.winner(), server) ->
-                    Optional.of(inProgress(vm, "recovering from the loss of its other server"));
+                    Optional.of(inProgress(vmName, "recovering from the loss of its other server"));
             case Starting s when isOn(s.replicaId(), server) ->
-                    Optional.of(inProgress(vm, "starting up"));
+                    Optional.of(inProgress(vmName, "starting up"));
             case Stopping s when isOn(s.replicaId(), server) ->
                     Optional.of(
                             inProgress(
-                                    vm,
+                                    vmName,
                                     s.vm().shouldRun()
                                             ? "shutting down to restart on another server"
                                             : "shutting down"));
             case BackingOff s when isOn(s.lastReplicaId(), server) ->
-                    Optional.of(inProgress(vm, "failed, waiting to retry"));
+                    Optional.of(inProgress(vmName, "failed, waiting to retry"));
             case FailingOver s when isOn(s.lostReplica(), server) ->
-                    Optional.of(inProgress(vm, "failing over because this server is down"));
+                    Optional.of(inProgress(vmName, "failing over because this server is down"));
             case Stopped _,
                     Waiting _,
                     Placing _,
@@ -178,12 +178,12 @@ public record VmEvacuationStatus(
                     state.vm().terminatingReplicas().stream()
                                     .anyMatch(replicaId -> isOn(replicaId, server))
                             ? Optional.of(
-                                    inProgress(vm, "stopping its previous instance on this server"))
-                            : afterLeaving(server, state, view);
+                                    inProgress(vmName, "stopping its previous instance on this server"))
+                            : statusAfterLeaving(server, state, view);
         };
     }
 
-    private static VmEvacuationStatus whileSyncingMirror(
+    private static VmEvacuationStatus statusWhileSyncingMirror(
             Vm vm,
             ReplicaId replicaId,
             ServerName mirrorServer,
@@ -199,10 +199,10 @@ public record VmEvacuationStatus(
                         replicaId.vm(),
                         "will restart on server %s once its disks are synced"
                                 .formatted(mirrorServer))
-                : blockedUnlessRestarted(vm, replicaId, view);
+                : blockedWithRestartHint(vm, replicaId, view);
     }
 
-    private static VmEvacuationStatus blockedUnlessRestarted(
+    private static VmEvacuationStatus blockedWithRestartHint(
             Vm vm, ReplicaId replicaId, ClusterView view) {
         return blocked(
                 replicaId.vm(),
@@ -226,7 +226,7 @@ public record VmEvacuationStatus(
     }
 
     /** A VM that has left the server counts as evacuated only once it runs elsewhere. */
-    private static Optional<VmEvacuationStatus> afterLeaving(
+    private static Optional<VmEvacuationStatus> statusAfterLeaving(
             ServerName server, Present state, ClusterView view) {
         boolean hasLeft =
                 state.vm().shouldRun()
@@ -237,37 +237,37 @@ public record VmEvacuationStatus(
         if (!hasLeft) {
             return Optional.empty();
         }
-        var vm = state.name();
+        var vmName = state.name();
         return switch (state) {
             case Placing s ->
                     Optional.of(
                             inProgress(
-                                    vm,
+                                    vmName,
                                     "stopped here, reserving memory on server %s"
                                             .formatted(s.candidate())));
             case Starting s ->
-                    Optional.of(inProgress(vm, "starting on server " + s.replicaId().server()));
+                    Optional.of(inProgress(vmName, "starting on server " + s.replicaId().server()));
             case FailingOver s ->
                     Optional.of(
                             inProgress(
-                                    vm,
+                                    vmName,
                                     "failing over because its new server, %s, is down"
                                             .formatted(s.lostReplica().server())));
             case BackingOff s
-                    when s.vm().consecutiveFailures() <= VmRecovery.MAX_FAILURES_PER_SERVER ->
+                    when s.vm().consecutiveFailures() <= VmRecovery.CONSECUTIVE_FAILURE_THRESHOLD ->
                     Optional.of(
                             inProgress(
-                                    vm,
+                                    vmName,
                                     "failed on server %s, waiting to retry"
                                             .formatted(s.lastReplicaId().server())));
             case BackingOff _ ->
                     Optional.of(
                             blocked(
-                                    vm,
+                                    vmName,
                                     "not running on any server. " + VmExplanation.of(state, view)));
             case Waiting s when s.refusals().isEmpty() ->
-                    Optional.of(inProgress(vm, "stopped here, looking for another server"));
-            case Waiting s -> Optional.of(blocked(vm, describeMissingTargetServer(server, s)));
+                    Optional.of(inProgress(vmName, "stopped here, looking for another server"));
+            case Waiting s -> Optional.of(blocked(vmName, describeMissingTargetServer(server, s)));
             case Stopped _, Running _, Pairing _, Syncing _, Lockstep _, GoingSolo _, Stopping _ ->
                     Optional.empty();
         };
@@ -287,24 +287,24 @@ public record VmEvacuationStatus(
                         server);
     }
 
-    private static VmEvacuationStatus whileInLockstep(
+    private static VmEvacuationStatus statusInLockstep(
             Lockstep state, ServerName peerServer, String activity, ClusterView view) {
-        var vm = state.name();
+        var vmName = state.name();
         if (view.isInMaintenance(peerServer)
                 && EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
             return inProgress(
-                    vm,
+                    vmName,
                     "its other server, %s, is also in maintenance mode, so a third server will host its secondary"
                             .formatted(peerServer));
         }
         if (view.isInMaintenance(peerServer)) {
             return blocked(
-                    vm,
+                    vmName,
                     "its other server, %s, is also in maintenance mode, and no third server has capacity for a secondary. Stop the VM, or run: belay server activate %s"
                             .formatted(peerServer, peerServer));
         }
         return inProgress(
-                vm,
+                vmName,
                 ServerEligibility.unavailabilityReason(peerServer, view).isEmpty()
                         ? activity
                         : "its other server, %s, is not responding".formatted(peerServer));
@@ -314,39 +314,39 @@ public record VmEvacuationStatus(
      * Returns the status of a running VM. A "disk lender" is a mirror whose disks the VM uses
      * instead of its local disks.
      */
-    private static VmEvacuationStatus whileRunning(
+    private static VmEvacuationStatus statusWhileRunning(
             Running state, Maintenance maintenance, ClusterView view) {
         var spec = state.spec();
-        var vm = spec.name();
+        var vmName = spec.name();
         if (state.vm().diskLender().isPresent()) {
-            return inProgress(vm, VmExplanation.of(state, view));
+            return inProgress(vmName, VmExplanation.of(state, view));
         }
         if (state.vm().needsLockstep()) {
-            return whileSecondaryIsMissing(state, view);
+            return statusWithoutSecondary(state, view);
         }
         if (spec.isPinnedByLocalDisk()) {
-            return blocked(vm, "pinned to this server by a local disk. Stop the VM");
+            return blocked(vmName, "pinned to this server by a local disk. Stop the VM");
         }
         if (EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)) {
-            return inProgress(vm, "waiting for live migration to another server");
+            return inProgress(vmName, "waiting for live migration to another server");
         }
         if (state.vm().hasUpToDateDisksOnlyOn(state.replicaId().server())) {
-            return whileUnmirrored(state, maintenance, view);
+            return statusWithoutMirror(state, maintenance, view);
         }
         if (EvacuationPolicy.findRestartTarget(state.vm(), state.replicaId(), view).isEmpty()) {
             return blocked(
-                    vm,
+                    vmName,
                     "%s. Stop the VM, or free up capacity on another server"
                             .formatted(restartObstacle(state, view)));
         }
         return maintenance.restartVms()
-                ? inProgress(vm, "restarting on another server")
-                : blockedUnlessRestarted(state.vm(), state.replicaId(), view);
+                ? inProgress(vmName, "restarting on another server")
+                : blockedWithRestartHint(state.vm(), state.replicaId(), view);
     }
 
-    private static VmEvacuationStatus whileUnmirrored(
+    private static VmEvacuationStatus statusWithoutMirror(
             Running state, Maintenance maintenance, ClusterView view) {
-        var vm = state.name();
+        var vmName = state.name();
         var reason = "only this server has its disks. ";
         boolean willBeMirrored =
                 maintenance.restartVms()
@@ -354,9 +354,9 @@ public record VmEvacuationStatus(
                         && mayFindSecondServer(state, view);
         return willBeMirrored || isOldReplicaTerminating(state, view)
                 ? inProgress(
-                        vm, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
+                        vmName, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
                 : blocked(
-                        vm,
+                        vmName,
                         "only this server has its disks, and %s. Stop the VM, or make another server available so that it can be live-migrated"
                                 .formatted(migrationObstacle(state.vm(), state.replicaId(), view)));
     }
@@ -364,15 +364,15 @@ public record VmEvacuationStatus(
     /**
      * A VM that needs lockstep can migrate only by switching over to a secondary on another server.
      */
-    private static VmEvacuationStatus whileSecondaryIsMissing(Running state, ClusterView view) {
-        var vm = state.name();
+    private static VmEvacuationStatus statusWithoutSecondary(Running state, ClusterView view) {
+        var vmName = state.name();
         var reason =
                 "migration requires a secondary on another server. "
                         + FailoverCoverage.describeMissingSecondServer(state.vm(), view);
         return mayFindSecondServer(state, view)
-                ? inProgress(vm, reason)
+                ? inProgress(vmName, reason)
                 : blocked(
-                        vm,
+                        vmName,
                         reason
                                 + " Stop the VM, or free up capacity for its secondary. --restart-vms does not apply to this VM");
     }
@@ -409,7 +409,7 @@ public record VmEvacuationStatus(
                 view.servers().stream()
                         .filter(server -> !isOn(state.replicaId(), server.name()))
                         .flatMap(server ->
-                                ServerEligibility.refusal(
+                                ServerEligibility.findRefusal(
                                         state.vm(), state.spec().memoryMiB(), server, List.of())
                                         .stream())
                         .toList();

@@ -82,10 +82,10 @@ public final class VmExplanation {
      */
     public static Protection protection(VmState state, ClusterView view) {
         var protection = failoverProtection(state, view);
-        boolean isUnreachableForClients =
+        boolean hasIpv6OnlyWarning =
                 state instanceof Present s && VmLevels.ipv6OnlyWarning(s.spec()).isPresent();
         return protection == Protection.PROTECTED
-                        && (isUnreachableForClients || !describeProblem(state).isEmpty())
+                        && (hasIpv6OnlyWarning || !describeProblem(state).isEmpty())
                 ? Protection.DEGRADED
                 : protection;
     }
@@ -98,8 +98,8 @@ public final class VmExplanation {
             case Lockstep s ->
                     s.vm().isResizingDisks()
                                     || isStatusStale(s, view)
-                                    || FailoverCoverage.wouldLoseQuorum(s.primary(), view)
-                                    || FailoverCoverage.wouldLoseQuorum(s.secondary(), view)
+                                    || FailoverCoverage.wouldLoseQuorumWithout(s.primary(), view)
+                                    || FailoverCoverage.wouldLoseQuorumWithout(s.secondary(), view)
                             ? Protection.DEGRADED
                             : Protection.PROTECTED;
             case Pairing _, GoingSolo _ -> Protection.DEGRADED;
@@ -110,7 +110,7 @@ public final class VmExplanation {
                                     && FailoverCoverage.hasFailoverTarget(
                                             running, running.replicaId(), view)
                                     && view.disarmPeriod().isEmpty()
-                                    && !FailoverCoverage.wouldLoseQuorum(running.replicaId(), view)
+                                    && !FailoverCoverage.wouldLoseQuorumWithout(running.replicaId(), view)
                             ? Protection.PROTECTED
                             : Protection.DEGRADED;
             case Absent _,
@@ -165,7 +165,7 @@ public final class VmExplanation {
                         .map(jobs ->
                                 " The %s is waiting for %s, which belay tasks can cancel."
                                         .formatted(
-                                                DiskJobConflicts.plannedChange(s, view)
+                                                DiskJobConflicts.plannedChangeName(s, view)
                                                         .orElse("evacuation"),
                                                 jobs))
                         .orElse("")
@@ -407,11 +407,11 @@ public final class VmExplanation {
                             state.vm().mirror().get().server(),
                             FailoverCoverage.hasFailoverTarget(state, state.replicaId(), view)
                                     ? " If its server fails, the VM restarts from the mirror."
-                                            + FailoverCoverage.failoverDisabledWarning(view)
+                                            + FailoverCoverage.failoverDisarmedWarning(view)
                                             + FailoverCoverage.quorumWarning(
                                                     view, state.replicaId())
                                     : " Not protected, because the VM could not restart from the mirror right now. "
-                                            + FailoverCoverage.describeMirrorObstacle(state, view));
+                                            + FailoverCoverage.explainWhyMirrorServerCannotStartVm(state, view));
         }
         if (staleReason.isEmpty()) {
             return "Running on server "
@@ -423,7 +423,7 @@ public final class VmExplanation {
                                     " That server is quarantined after repeated failures, and only accepts VMs that no other server can host.")
                             .orElse("")
                     + (FailoverCoverage.hasFailoverTarget(state, state.replicaId(), view)
-                            ? FailoverCoverage.failoverDisabledWarning(view)
+                            ? FailoverCoverage.failoverDisarmedWarning(view)
                                     + FailoverCoverage.quorumWarning(view, state.replicaId())
                             : " "
                                     + FailoverCoverage.describeMissingFailoverTarget(
@@ -445,7 +445,7 @@ public final class VmExplanation {
             return " " + ServerExplanation.fencingSuspendedMessage(server) + ".";
         }
         if (view.disarmPeriod().isPresent()) {
-            return FailoverCoverage.failoverDisabledWarning(view);
+            return FailoverCoverage.failoverDisarmedWarning(view);
         }
         return state.vm().hasUpToDateDisksOnlyOn(server)
                 ? " No other server has up-to-date disks, so the VM must wait for this one."

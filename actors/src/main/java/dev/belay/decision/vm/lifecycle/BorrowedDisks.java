@@ -178,7 +178,7 @@ final class BorrowedDisks {
                                     .build());
             // The migration was aborted, so the guest cannot resume on the target. It must not
             // resume on the source either, because its state has already been sent.
-            case VmInput.GuestSent(var primary, var target)
+            case VmInput.GuestMemorySent(var primary, var target)
                     when primary.equals(state.replicaId()) && target.equals(diskLender) ->
                     Optional.of(
                             restartAfterDiskLenderLoss(
@@ -299,14 +299,14 @@ final class BorrowedDisks {
                             .build();
             // Ignore the report for now: the lender's server may recover shortly, and the primary
             // will repeat the report.
-            case VmInput.GuestSent _
+            case VmInput.GuestMemorySent _
                     when ServerEligibility.isIncarnationLive(context.view(), diskLender)
                             && !ServerEligibility.canContinueWithoutPeer(
                                     context.view(), diskLender) ->
                     VmDecisionBuilder.ignored("the target server is not responding");
-            case VmInput.GuestSent(var primary, var target)
+            case VmInput.GuestMemorySent(var primary, var target)
                     when primary.equals(state.primary()) && target.equals(diskLender) ->
-                    onGuestSent(builder, state, diskLender).build();
+                    onGuestMemorySent(builder, state, diskLender).build();
             // This report shows that the primary has not yet received the command to borrow the
             // disks, so send the command again.
             case VmInput.SyncCompleted(var primary, var secondary, _)
@@ -328,7 +328,7 @@ final class BorrowedDisks {
     }
 
     /** Lets the migrated guest continue alone ("solo") on the lender's server. */
-    private static VmDecisionBuilder onGuestSent(
+    private static VmDecisionBuilder onGuestMemorySent(
             VmDecisionBuilder builder, Syncing state, ReplicaId diskLender) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), diskLender)) {
             return restartAfterDiskLenderLoss(

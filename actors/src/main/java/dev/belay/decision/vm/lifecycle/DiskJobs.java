@@ -29,7 +29,7 @@ final class DiskJobs {
                 .build();
     }
 
-    static Decision<VmEvent, VmAction> onJobEnded(
+    static Decision<VmEvent, VmAction> onJobFinished(
             VmState.Present state, VmDecisionContext context, DiskJob job) {
         return state.vm().jobs().contains(job)
                 ? new VmDecisionBuilder(context, state)

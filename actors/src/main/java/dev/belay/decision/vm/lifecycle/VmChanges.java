@@ -102,11 +102,11 @@ final class VmChanges {
     private static Decision<VmEvent, VmAction> changeWhileRunning(
             Present state, VmDecisionBuilder builder, VmSpec requested) {
         var current = state.spec();
-        var restartFields = changesRequiringRestart(current, requested);
-        if (!restartFields.isEmpty()) {
+        var fieldsRequiringRestart = changesRequiringRestart(current, requested);
+        if (!fieldsRequiringRestart.isEmpty()) {
             return conflict(
                     "VM '%1$s' must be stopped to change its %2$s. Run belay vm stop %1$s --wait, repeat this change, then run belay vm start %1$s"
-                            .formatted(requested.name(), String.join(", ", restartFields)));
+                            .formatted(requested.name(), String.join(", ", fieldsRequiringRestart)));
         }
         if (!(state instanceof Running || state instanceof Syncing || state instanceof Lockstep)) {
             return conflict(
@@ -196,9 +196,9 @@ final class VmChanges {
             addUnlessEqual(
                     fields,
                     "boot order",
-                    BootOrder.names(current).equals(BootOrder.names(requested)));
+                    BootOrder.deviceNames(current).equals(BootOrder.deviceNames(requested)));
         }
-        addUnlessEqual(fields, "kernel", current.boot().equals(requested.boot()));
+        addUnlessEqual(fields, "kernel", current.kernelBoot().equals(requested.kernelBoot()));
         addUnlessEqual(
                 fields,
                 "shutdown timeout",
@@ -214,7 +214,7 @@ final class VmChanges {
         var requestedHardware = requested.hardware();
         addUnlessEqual(fields, "CPU model", currentHardware.cpu().equals(requestedHardware.cpu()));
         addUnlessEqual(
-                fields, "CPU flags", currentHardware.flags().equals(requestedHardware.flags()));
+                fields, "CPU flags", currentHardware.cpuFlagsOrEmpty().equals(requestedHardware.cpuFlagsOrEmpty()));
         addUnlessEqual(fields, "UUID", currentHardware.uuid().equals(requestedHardware.uuid()));
         addUnlessEqual(
                 fields,

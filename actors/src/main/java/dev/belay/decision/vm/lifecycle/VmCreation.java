@@ -62,12 +62,12 @@ final class VmCreation {
         if (selected.isEmpty()) {
             return reject(noMatchMessage(previousOwner, request.ownerEpoch(), candidates));
         }
-        var oldDiskNames = diskNames(selected.get().disks());
+        var orphanedDiskNames = diskNames(selected.get().disks());
         if (spec.mirroredDiskIndexes().stream()
-                .noneMatch(i -> oldDiskNames.contains(spec.disks().get(i).name()))) {
+                .noneMatch(i -> orphanedDiskNames.contains(spec.disks().get(i).name()))) {
             return reject(
                     "The previous VM '%s' had the mirrored disks %s, but the specification lists none of them"
-                            .formatted(previousOwner, String.join(", ", oldDiskNames)));
+                            .formatted(previousOwner, String.join(", ", orphanedDiskNames)));
         }
         var builder = builderWithNewVm(state, context, spec, request.start());
         var rejection =

@@ -70,11 +70,11 @@ final class VmDecisionBuilder {
     }
 
     /** Adds an untimed step to the failover report, if a failover is in progress. */
-    VmDecisionBuilder addReportStep(String description) {
-        return addReportSteps(List.of(new Step(context.at(), context.node(), description, -1)));
+    VmDecisionBuilder addFailoverStep(String description) {
+        return addFailoverSteps(List.of(new Step(context.at(), context.node(), description, -1)));
     }
 
-    VmDecisionBuilder addReportSteps(List<Step> steps) {
+    VmDecisionBuilder addFailoverSteps(List<Step> steps) {
         return vm().failover().isPresent() && !steps.isEmpty()
                 ? addEvent(new VmEvent.FailoverAdvanced(context.at(), steps))
                 : this;

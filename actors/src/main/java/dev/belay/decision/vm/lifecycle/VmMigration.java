@@ -31,7 +31,7 @@ final class VmMigration {
     private VmMigration() {}
 
     static Decision<VmEvent, VmAction> onRequest(
-            Present state, VmDecisionContext context, ServerName to) {
+            Present state, VmDecisionContext context, ServerName target) {
         var vm = state.vm();
         var replicaId = runningReplica(state);
         if (replicaId.isEmpty() || !vm.shouldRun()) {
@@ -39,17 +39,17 @@ final class VmMigration {
                     "VM '%s' is not running. To control where it starts, set its 'placement'"
                             .formatted(vm.spec().name()));
         }
-        if (replicaId.get().server().equals(to)) {
+        if (replicaId.get().server().equals(target)) {
             return vm.migrationTarget().isPresent()
                     ? recordRequest(state, context, Optional.empty())
                     : VmDecisionBuilder.ignored("already running there");
         }
-        return migrationObstacle(state, replicaId.get(), context, to)
+        return migrationObstacle(state, replicaId.get(), context, target)
                 .map(reason ->
                         reject(
                                 "Cannot migrate VM '%s' to server %s: %s"
-                                        .formatted(vm.spec().name(), to, reason)))
-                .orElseGet(() -> recordRequest(state, context, Optional.of(to)));
+                                        .formatted(vm.spec().name(), target, reason)))
+                .orElseGet(() -> recordRequest(state, context, Optional.of(target)));
     }
 
     private static Optional<ReplicaId> runningReplica(Present state) {
@@ -62,15 +62,15 @@ final class VmMigration {
     }
 
     private static Optional<String> migrationObstacle(
-            Present state, ReplicaId replicaId, VmDecisionContext context, ServerName to) {
+            Present state, ReplicaId replicaId, VmDecisionContext context, ServerName target) {
         var vm = state.vm();
-        if (context.view().server(to).isEmpty()) {
+        if (context.view().server(target).isEmpty()) {
             return Optional.of("no such server in this cluster");
         }
         if (vm.spec().isPinnedByLocalDisk()) {
             return Optional.of("the VM's local disk is on server " + replicaId.server());
         }
-        if (state instanceof Lockstep lockstep && lockstep.secondary().server().equals(to)) {
+        if (state instanceof Lockstep lockstep && lockstep.secondary().server().equals(target)) {
             return ServerEligibility.canContinueWithoutPeer(context.view(), lockstep.secondary())
                     ? Optional.empty()
                     : Optional.of("not responding");
@@ -81,16 +81,16 @@ final class VmMigration {
                         : PairPurpose.MIGRATION;
         return PairEligibility.refusals(vm, purpose, context.view(), replicaId, List.of()).stream()
                 .filter(refusal ->
-                        refusal.server().equals(to) || refusal.server().equals(replicaId.server()))
+                        refusal.server().equals(target) || refusal.server().equals(replicaId.server()))
                 .map(PlacementRefusal::explanation)
                 .findFirst();
     }
 
     /** Stores the migration target. An empty target cancels a pending migration. */
     private static Decision<VmEvent, VmAction> recordRequest(
-            Present state, VmDecisionContext context, Optional<ServerName> to) {
+            Present state, VmDecisionContext context, Optional<ServerName> target) {
         return new VmDecisionBuilder(context, state)
-                .addEvent(new VmEvent.MigrationRequested(context.at(), to))
+                .addEvent(new VmEvent.MigrationRequested(context.at(), target))
                 .build();
     }
 
@@ -106,14 +106,14 @@ final class VmMigration {
     static boolean shouldCancel(Running state, VmDecisionContext context) {
         return state.vm()
                 .migrationTarget()
-                .filter(to ->
+                .filter(target ->
                         state.vm().pairingAttempts().failures()
                                         >= EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
                                 // A replica that is still terminating on the target is only a
                                 // temporary obstacle.
                                 || (state.vm().terminatingReplicas().stream()
-                                                .noneMatch(replica -> replica.server().equals(to))
-                                        && migrationObstacle(state, state.replicaId(), context, to)
+                                                .noneMatch(replica -> replica.server().equals(target))
+                                        && migrationObstacle(state, state.replicaId(), context, target)
                                                 .isPresent()))
                 .isPresent();
     }

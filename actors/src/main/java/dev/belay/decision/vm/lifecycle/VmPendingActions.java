@@ -76,7 +76,7 @@ public final class VmPendingActions {
         return actions.stream()
                 .filter(action ->
                         !(action instanceof VmAction.Reserve(var server, var epoch, _))
-                                || replicas(state)
+                                || replicaIds(state)
                                         .filter(replicaId -> replicaId.server().equals(server))
                                         .filter(replicaId -> replicaId.epoch().equals(epoch))
                                         .noneMatch(replicaId ->
@@ -84,7 +84,7 @@ public final class VmPendingActions {
                 .toList();
     }
 
-    private static Stream<ReplicaId> replicas(VmState state) {
+    private static Stream<ReplicaId> replicaIds(VmState state) {
         return Stream.concat(
                 Stream.concat(
                         ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream()),

@@ -27,7 +27,7 @@ final class VmPlacement {
 
     static VmDecisionBuilder placeOrStop(
             VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals) {
-        return advance(builder, priorRefusals, false);
+        return advanceToDesiredState(builder, priorRefusals, false);
     }
 
     /**
@@ -37,7 +37,7 @@ final class VmPlacement {
      * @param placeImmediately true to place the VM without waiting for its dependencies and without
      *     leaving memory for higher-priority VMs
      */
-    static VmDecisionBuilder advance(
+    static VmDecisionBuilder advanceToDesiredState(
             VmDecisionBuilder builder,
             List<PlacementRefusal> priorRefusals,
             boolean placeImmediately) {
@@ -61,7 +61,7 @@ final class VmPlacement {
                         .or(() -> quarantinedFallback(vm, view, priorRefusals, placeImmediately));
         if (candidate.isPresent()) {
             var server = candidate.get().name();
-            return builder.addReportStep(
+            return builder.addFailoverStep(
                             "selected %s to run the VM%s"
                                     .formatted(server, selectionCaveat(vm.spec(), candidate.get())))
                     .addEvent(new VmEvent.PlacementTried(builder.at(), server, priorRefusals))
@@ -157,7 +157,7 @@ final class VmPlacement {
         builder.addEvent(new VmEvent.VmStopped(context.at()));
         var revert = builder.vm().intent().revert();
         revert.ifPresent(_ -> builder.addEvent(new VmEvent.VmReverted(context.at())));
-        return revert.filter(Vm.Revert::start).isPresent()
+        return revert.filter(Vm.Revert::startAfterRevert).isPresent()
                 ? placeOrStop(
                         builder.addEvent(
                                 new VmEvent.DesiredStateChanged(
@@ -172,7 +172,7 @@ final class VmPlacement {
      * meantime (safety.md 3).
      */
     static VmDecisionBuilder grantStart(VmDecisionBuilder builder, ReplicaId replicaId) {
-        return builder.addReportStep(
+        return builder.addFailoverStep(
                         "authorized %s to start the VM (epoch %s)"
                                 .formatted(replicaId.server(), replicaId.epoch()))
                 .addEvent(new VmEvent.StartGranted(builder.at(), replicaId))
@@ -193,8 +193,8 @@ final class VmPlacement {
             boolean placeImmediately) {
         return ServerEligibility.outdatedDisksRefusal(vm, server)
                 .or(() ->
-                        ServerEligibility.refusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
-                .or(() -> ServerEligibility.disarmedRefusal(vm, view, server.name()))
+                        ServerEligibility.findRefusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
+                .or(() -> ServerEligibility.refusalIfFailoverDisarmed(vm, view, server.name()))
                 .or(() ->
                         VmPriority.priorityRefusal(
                                 vm.spec(),

@@ -33,7 +33,7 @@ public final class VmRecovery {
      * The number of consecutive failures beyond which another server is tried. Changing servers
      * does not reset the count.
      */
-    public static final int MAX_FAILURES_PER_SERVER = 3;
+    public static final int CONSECUTIVE_FAILURE_THRESHOLD = 3;
 
     /** How long a replica must run before the VM's failure count is reset. */
     static final Duration STABLE_RUN_TIME = Duration.ofSeconds(60);
@@ -75,7 +75,7 @@ public final class VmRecovery {
             VmDecisionBuilder builder, ReplicaId replicaId, String detail, List<Timing> timings) {
         var context = builder.context();
         recordTimings(builder, replicaId, timings);
-        builder.addReportStep("VM running on %s (%s)".formatted(replicaId.server(), detail))
+        builder.addFailoverStep("VM running on %s (%s)".formatted(replicaId.server(), detail))
                 .addEvent(new VmEvent.VmStarted(context.at(), replicaId, detail));
         builder.vm()
                 .failover()
@@ -105,18 +105,18 @@ public final class VmRecovery {
             reportSteps.add(
                     new Step(at, replicaId.server().value(), timing.step(), timing.tookMs()));
         }
-        return builder.addReportSteps(reportSteps);
+        return builder.addFailoverSteps(reportSteps);
     }
 
     static VmDecisionBuilder onStartFailed(
             VmDecisionBuilder builder, VmInput.ReplicaStartFailed failure) {
         var replicaId = failure.replicaId();
         var reason = failure.reason();
-        builder.addReportStep("failed to start on " + replicaId.server() + ": " + reason)
+        builder.addFailoverStep("failed to start on " + replicaId.server() + ": " + reason)
                 .addEvent(terminationEvent(builder, replicaId, reason, true, failure.neverRan()));
         // Back off eventually, or a VM that fails on every server would retry in a tight loop.
         return failure.retryElsewhere()
-                        && builder.vm().consecutiveFailures() <= MAX_FAILURES_PER_SERVER
+                        && builder.vm().consecutiveFailures() <= CONSECUTIVE_FAILURE_THRESHOLD
                 ? placeElsewhere(builder, replicaId, reason)
                 : backOff(builder, replicaId);
     }
@@ -144,7 +144,7 @@ public final class VmRecovery {
             VmGuestEvents.applyPowerOffPolicy(builder, replicaId);
         } else if (builder.vm().shouldRun()) {
             beginFailover(builder, replicaId, describeExit(cause, detail), false);
-            builder.addReportSteps(
+            builder.addFailoverSteps(
                     List.of(
                             new Step(
                                     context.at(),
@@ -173,7 +173,7 @@ public final class VmRecovery {
             VmDecisionBuilder builder, ReplicaId replicaId, String reason, boolean useOtherServer) {
         var context = builder.context();
         beginFailover(builder, replicaId, reason, false);
-        return builder.addReportSteps(
+        return builder.addFailoverSteps(
                         List.of(new Step(context.at(), replicaId.server().value(), reason, -1)))
                 .addEvent(
                         new VmEvent.StopBegan(
@@ -197,7 +197,7 @@ public final class VmRecovery {
         // either a user requested the restart or the guest powered itself off.
         boolean isPlannedRestart =
                 stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
-        builder.addReportStep("stopped on " + replicaId.server())
+        builder.addFailoverStep("stopped on " + replicaId.server())
                 .addEvent(
                         terminationEvent(
                                 builder,
@@ -229,7 +229,7 @@ public final class VmRecovery {
             VmDecisionBuilder builder, ReplicaId replicaId, List<Evidence> evidence) {
         beginFailover(builder, replicaId, "server " + replicaId.server() + " is down", true);
         lockOutLostServerFromMirror(builder);
-        builder.addReportSteps(
+        builder.addFailoverSteps(
                 evidence.stream()
                         .map(observation ->
                                 new Step(
@@ -238,7 +238,7 @@ public final class VmRecovery {
                                         observation.description(),
                                         -1))
                         .toList());
-        return builder.addReportStep(
+        return builder.addFailoverStep(
                         "fencing %s: it can no longer start VMs or renew its lease"
                                 .formatted(replicaId.server()))
                 .addAction(
@@ -247,7 +247,7 @@ public final class VmRecovery {
 
     static VmDecisionBuilder onFenceProved(
             VmDecisionBuilder builder, ReplicaId replicaId, FencingProof proof) {
-        builder.addReportStep(
+        builder.addFailoverStep(
                         "fencing of %s confirmed: %s".formatted(replicaId.server(), proof.detail()))
                 .addEvent(new VmEvent.LossProved(builder.at(), replicaId, proof));
         endMirror(builder, replicaId, "the VM has stopped");
@@ -268,10 +268,10 @@ public final class VmRecovery {
                         true);
         var view = builder.view();
         boolean useOtherServer =
-                builder.vm().consecutiveFailures() > MAX_FAILURES_PER_SERVER
+                builder.vm().consecutiveFailures() > CONSECUTIVE_FAILURE_THRESHOLD
                         && ServerEligibility.bestServer(builder.vm(), view, List.of(refusal))
                                 .filter(to ->
-                                        ServerEligibility.disarmedRefusal(builder.vm(), view, to)
+                                        ServerEligibility.refusalIfFailoverDisarmed(builder.vm(), view, to)
                                                 .isEmpty())
                                 .isPresent();
         return useOtherServer
@@ -336,7 +336,7 @@ public final class VmRecovery {
                                                 Math.max(
                                                         0,
                                                         builder.vm().consecutiveFailures() - 2))));
-        return builder.addReportStep(
+        return builder.addFailoverStep(
                         "waiting %d s before the next attempt".formatted(delay.toSeconds()))
                 .addEvent(new VmEvent.BackOffBegan(builder.at(), lastReplicaId, delay))
                 .addAction(new VmAction.ScheduleBackOffEnd(delay, lastReplicaId.epoch()));
@@ -347,7 +347,7 @@ public final class VmRecovery {
             VmDecisionBuilder builder, ReplicaId replicaId, String cause, boolean needsFencing) {
         var activeFailover = builder.vm().failover().filter(failover -> !failover.isPlanned());
         if (activeFailover.isPresent() && !needsFencing) {
-            builder.addReportStep(cause);
+            builder.addFailoverStep(cause);
             return;
         }
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
@@ -362,7 +362,7 @@ public final class VmRecovery {
     static void beginPlannedFailover(
             VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
         if (builder.vm().failover().isPresent()) {
-            builder.addReportStep(reason);
+            builder.addFailoverStep(reason);
             return;
         }
         builder.addEvent(

@@ -106,7 +106,7 @@ final class VmRequests {
         if (bootOnceSpec.equals(spec) && builder.vm().shouldRun()) {
             return VmDecisionBuilder.ignored("start already requested");
         }
-        if (spec.adopted().isPresent() || spec.boot().isPresent()) {
+        if (spec.adopted().isPresent() || spec.kernelBoot().isPresent()) {
             return unsupported(
                     "VM '%s' cannot boot from a CD drive, because %s"
                             .formatted(
@@ -144,7 +144,7 @@ final class VmRequests {
      */
     private static Decision<VmEvent, VmAction> stop(
             Present state, VmDecisionBuilder builder, boolean kill) {
-        var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::start);
+        var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::startAfterRevert);
         if (revertWithRestart.isPresent()) {
             return builder.addEvent(
                             new VmEvent.RevertRequested(

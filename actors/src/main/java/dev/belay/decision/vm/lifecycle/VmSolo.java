@@ -70,7 +70,7 @@ final class VmSolo {
                                     "%s lost its lockstep connection to %s: %s"
                                             .formatted(reporter.server(), peer.server(), reason))
                             .build();
-            case VmInput.HandOver(var primary, var secondary, var userRequested)
+            case VmInput.SwitchoverReady(var primary, var secondary, var userRequested)
                     when primary.equals(state.primary())
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
@@ -213,7 +213,7 @@ final class VmSolo {
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginFailover(builder, state.primary(), reason, false);
-        return goSolo(builder.addReportStep(reason), winner, loserOf(state, winner), reason);
+        return goSolo(builder.addFailoverStep(reason), winner, loserOf(state, winner), reason);
     }
 
     /**
@@ -224,13 +224,13 @@ final class VmSolo {
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
-        return goSolo(builder.addReportStep(reason), winner, loserOf(state, winner), reason);
+        return goSolo(builder.addFailoverStep(reason), winner, loserOf(state, winner), reason);
     }
 
     static VmDecisionBuilder goSolo(
             VmDecisionBuilder builder, ReplicaId winner, ReplicaId loser, String reason) {
         return recordWinner(
-                builder.addReportStep(
+                builder.addFailoverStep(
                                 "selected %s to continue alone; the instance on %s is outdated"
                                         .formatted(winner.server(), loser.server()))
                         .addAction(new VmAction.GoSolo(winner, loser)),
@@ -373,9 +373,9 @@ final class VmSolo {
             GoingSolo state, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
-            case VmInput.SoloDone(var winner, var loser, var timings)
+            case VmInput.SoloStarted(var winner, var loser, var timings)
                     when winner.equals(state.winner()) && loser.equals(state.loser()) ->
-                    onSoloDone(VmRecovery.recordTimings(builder, winner, timings), winner).build();
+                    onWentSolo(VmRecovery.recordTimings(builder, winner, timings), winner).build();
             case VmInput.ReplicaGone(var replicaId, var cause, var detail)
                     when replicaId.equals(state.winner()) ->
                     VmRecovery.onReplicaExited(builder, replicaId, cause, detail).build();
@@ -397,9 +397,9 @@ final class VmSolo {
         };
     }
 
-    private static VmDecisionBuilder onSoloDone(VmDecisionBuilder builder, ReplicaId winner) {
+    private static VmDecisionBuilder onWentSolo(VmDecisionBuilder builder, ReplicaId winner) {
         var context = builder.context();
-        builder.addReportStep("resumed on %s with memory intact".formatted(winner.server()))
+        builder.addFailoverStep("resumed on %s with memory intact".formatted(winner.server()))
                 .addEvent(new VmEvent.SoloReached(context.at(), winner));
         builder.vm()
                 .failover()

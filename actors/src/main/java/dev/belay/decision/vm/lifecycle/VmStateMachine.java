@@ -75,7 +75,7 @@ public final class VmStateMachine {
             case Present s when input instanceof VmInput.ReplicaSeen(var replicaId) ->
                     onReplicaSeen(s, replicaId);
             case Present s when input instanceof VmInput.DiskJobFinished(var job) ->
-                    DiskJobs.onJobEnded(s, context, job);
+                    DiskJobs.onJobFinished(s, context, job);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
             case Present s when input instanceof VmInput.GuestHealthReported report ->
@@ -205,7 +205,7 @@ public final class VmStateMachine {
                     VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of())
                             .build();
             case VmInput.PriorityWaitElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
-                    VmPlacement.advance(
+                    VmPlacement.advanceToDesiredState(
                                     new VmDecisionBuilder(context, state),
                                     ServerEligibility.refusalsReportedByServers(state.refusals()),
                                     true)
@@ -222,7 +222,7 @@ public final class VmStateMachine {
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
                     VmPlacement.grantStart(
                                     new VmDecisionBuilder(context, state)
-                                            .addReportStep(
+                                            .addFailoverStep(
                                                     server
                                                             + " reserved "
                                                             + state.spec().memoryMiB()
@@ -361,7 +361,7 @@ public final class VmStateMachine {
         };
     }
 
-    public static Vm vm(VmState state) {
+    public static Vm vmOf(VmState state) {
         return ((Present) state).vm();
     }
 }

@@ -60,7 +60,7 @@ public final class CommonCpuFlags {
      * backup to be restored on different hardware.
      */
     public List<String> restorableFlags() {
-        return spec.hardware().flags().stream()
+        return spec.hardware().cpuFlagsOrEmpty().stream()
                 .filter(flag ->
                         reportedCpus.isEmpty()
                                 || reportedCpus.stream()
@@ -71,7 +71,7 @@ public final class CommonCpuFlags {
     public Optional<String> missingMitigationsWarning() {
         return !haveAllServersReported
                         && mitigations().findAny().isPresent()
-                        && mitigations().noneMatch(spec.hardware().flags()::contains)
+                        && mitigations().noneMatch(spec.hardware().cpuFlagsOrEmpty()::contains)
                 ? Optional.of(
                         "The VM has no CPU flags for Spectre mitigations, and Belay cannot choose them while a server is down. When all servers are up, set cpuFlags: none and then cpuFlags: auto.")
                 : Optional.empty();

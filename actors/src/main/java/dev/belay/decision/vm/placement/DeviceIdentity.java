@@ -30,20 +30,20 @@ public final class DeviceIdentity {
     /**
      * Returns the spec to store. The caller must check it with {@link #validate}.
      *
-     * @param macGenerator returns the n-th generated MAC address of this VM
+     * @param macByNumber returns the n-th generated MAC address of this VM
      */
     public static VmSpec resolve(
-            VmSpec requested, VmSpec current, IntFunction<String> macGenerator) {
-        var nicMatches = NicMatching.of(requested, current);
+            VmSpec requested, VmSpec current, IntFunction<String> macByNumber) {
+        var oldNicIndexByNew = NicMatching.matchIndexes(requested, current);
         var slots = inheritedSlots(current, requested);
-        nicMatches.forEach((i, oldIndex) ->
+        oldNicIndexByNew.forEach((i, oldIndex) ->
                 slots.put(
                         Slots.nic(requested, i).key(),
                         Slots.nic(current, oldIndex).slotIn(current)));
         slots.putAll(requested.slots());
         var specWithSlots = assignSlots(requested, slots, Map.of());
         return specWithSlots
-                .withNics(assignMacs(specWithSlots, current, nicMatches, macGenerator))
+                .withNics(assignMacs(specWithSlots, current, oldNicIndexByNew, macByNumber))
                 .withBootOrder(resolveBootOrder(requested, current))
                 .withBootOnce(current.bootOnce());
     }
@@ -125,25 +125,25 @@ public final class DeviceIdentity {
     private static List<NicSpec> assignMacs(
             VmSpec requested,
             VmSpec current,
-            Map<Integer, Integer> nicMatches,
-            IntFunction<String> macGenerator) {
+            Map<Integer, Integer> oldNicIndexByNew,
+            IntFunction<String> macByNumber) {
         var usedMacs = new HashSet<String>();
         Stream.concat(requested.nics().stream(), current.nics().stream())
                 .forEach(nic -> usedMacs.add(nic.mac()));
         var nics = new ArrayList<NicSpec>();
         for (int i = 0; i < requested.nics().size(); i++) {
             var nic = requested.nics().get(i);
-            var oldIndex = nicMatches.get(i);
+            var oldIndex = oldNicIndexByNew.get(i);
             if (!nic.mac().isEmpty()) {
                 nics.add(nic);
             } else if (oldIndex != null) {
                 nics.add(nic.withMac(current.nics().get(oldIndex).mac()));
             } else {
                 int macNumber = Slots.nic(requested, i).slotIn(requested);
-                while (!usedMacs.add(macGenerator.apply(macNumber))) {
+                while (!usedMacs.add(macByNumber.apply(macNumber))) {
                     macNumber += Slots.Bus.NIC.slotCount();
                 }
-                nics.add(nic.withMac(macGenerator.apply(macNumber)));
+                nics.add(nic.withMac(macByNumber.apply(macNumber)));
             }
         }
         return nics;
@@ -151,7 +151,7 @@ public final class DeviceIdentity {
 
     /**
      * Returns the boot order. The VM keeps its boot disk unless the request replaces that disk or
-     * selects another disk. A VM that boots a kernel directly ({@link VmSpec#boot}) has no boot
+     * selects another disk. A VM that boots a kernel directly ({@link VmSpec#kernelBoot}) has no boot
      * disk.
      */
     private static List<String> resolveBootOrder(VmSpec requested, VmSpec current) {
@@ -161,12 +161,12 @@ public final class DeviceIdentity {
         order.removeIf(
                 name -> BootOrder.isCdrom(current, name) && !BootOrder.isAttached(requested, name));
         var firstListedDisk = Slots.disks(requested).map(Device::id).findFirst();
-        if (firstListedDisk.isEmpty() || requested.boot().isPresent()) {
+        if (firstListedDisk.isEmpty() || requested.kernelBoot().isPresent()) {
             return order;
         }
         var previousBootDisk =
                 BootOrder.bootDiskName(current)
-                        .filter(_ -> current.boot().isEmpty())
+                        .filter(_ -> current.kernelBoot().isEmpty())
                         .orElse(firstListedDisk.get());
         boolean isFirstDiskNew = !BootOrder.isAttached(current, firstListedDisk.get());
         boolean isBootDiskReplaced =
@@ -213,7 +213,7 @@ public final class DeviceIdentity {
         var deviceNames =
                 Stream.concat(Slots.disks(spec), Slots.cdroms(spec)).map(Device::id).toList();
         for (var name : spec.bootOrder()) {
-            if (!deviceNames.contains(name) && !BootOrder.names(current).contains(name)) {
+            if (!deviceNames.contains(name) && !BootOrder.deviceNames(current).contains(name)) {
                 errors.add(
                         new FieldError(
                                 "bootOrder",
@@ -230,7 +230,7 @@ public final class DeviceIdentity {
         var remedy =
                 "To boot from another disk: belay vm change %s --boot-order <disk>"
                         .formatted(current.name());
-        var bootDisk = BootOrder.bootDiskName(resolved).filter(_ -> resolved.boot().isEmpty());
+        var bootDisk = BootOrder.bootDiskName(resolved).filter(_ -> resolved.kernelBoot().isEmpty());
         if (bootDisk.isPresent() && !BootOrder.isAttached(resolved, bootDisk.get())) {
             warnings.add(
                     "The boot disk '%s' is detached, so the VM may not boot until you add it again. %s"
@@ -244,7 +244,7 @@ public final class DeviceIdentity {
                 && !resolved.bootOrder().equals(current.bootOrder())) {
             warnings.add("The boot disk is still '%s'. %s".formatted(bootDisk.get(), remedy));
         }
-        var keptNicIndexes = NicMatching.of(requested, current).values();
+        var keptNicIndexes = NicMatching.matchIndexes(requested, current).values();
         for (int oldIndex = 0; oldIndex < current.nics().size(); oldIndex++) {
             var nic = current.nics().get(oldIndex);
             if (!keptNicIndexes.contains(oldIndex)

@@ -49,7 +49,7 @@ public final class DiskJobConflicts {
                 ReplicaIds.current(state)
                         .filter(replicaId -> view.isInMaintenance(replicaId.server()))
                         .isPresent();
-        return isEvacuating || plannedChange(state, view).isPresent()
+        return isEvacuating || plannedChangeName(state, view).isPresent()
                 ? Optional.of(describeJobs(state.vm()))
                 : Optional.empty();
     }
@@ -60,14 +60,14 @@ public final class DiskJobConflicts {
 
     /** Returns why a new job must be refused, or empty if it may begin. */
     public static Optional<String> jobRejectionReason(VmState.Present state, ClusterView view) {
-        return plannedChange(state, view)
+        return plannedChangeName(state, view)
                 .map(change ->
                         "The %s of VM '%s' is pending or in progress; try again when it has finished"
                                 .formatted(change, state.name()));
     }
 
     /** Returns the name of the planned change that is pending or in progress. */
-    public static Optional<String> plannedChange(VmState.Present state, ClusterView view) {
+    public static Optional<String> plannedChangeName(VmState.Present state, ClusterView view) {
         var vm = state.vm();
         if (ReplicaIds.isDownOrFailingOver(state) || vm.diskLender().isPresent()) {
             return Optional.empty();

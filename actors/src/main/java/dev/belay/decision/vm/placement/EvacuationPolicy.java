@@ -218,7 +218,7 @@ public final class EvacuationPolicy {
                                 .isEmpty())
                 .filter(server -> ServerEligibility.hasUpToDateDisks(vm, server.name()))
                 .filter(server ->
-                        ServerEligibility.refusal(
+                        ServerEligibility.findRefusal(
                                         vm,
                                         spec.memoryMiB()
                                                 + VmPriority.claimedMiB(spec, server, view),

@@ -40,7 +40,7 @@ public final class FailoverCandidates {
         var writersByPath = writersByPath(server, vms);
         return vms.stream()
                 .filter(state -> state.spec().placement().allows(server))
-                .filter(state -> state.spec().adopted().isPresent() || mayTakeOver(server, state))
+                .filter(state -> state.spec().adopted().isPresent() || mayRestartOn(server, state))
                 .map(state ->
                         new Candidate(
                                 specToCheck(state.vm()),
@@ -48,7 +48,7 @@ public final class FailoverCandidates {
                 .toList();
     }
 
-    private static boolean mayTakeOver(ServerName server, Present state) {
+    private static boolean mayRestartOn(ServerName server, Present state) {
         return state.vm().shouldRun()
                 && ServerEligibility.hasUpToDateDisks(state.vm(), server)
                 && !isOn(server, ReplicaIds.current(state))

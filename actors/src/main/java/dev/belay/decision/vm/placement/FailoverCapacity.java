@@ -37,46 +37,46 @@ public final class FailoverCapacity {
      * server failed over together.
      */
     public static Map<VmName, Shortage> shortages(ClusterView view, Collection<Present> vms) {
-        var byServer =
+        var vmsByServer =
                 new TreeMap<ServerName, List<Present>>(Comparator.comparing(ServerName::value));
         for (var state : vms) {
             // Skip lockstep VMs, because their secondary already has its memory reserved.
             if (state.vm().shouldRun() && !(state instanceof Lockstep)) {
                 ReplicaIds.current(state)
                         .ifPresent(replicaId ->
-                                byServer.computeIfAbsent(replicaId.server(), _ -> new ArrayList<>())
+                                vmsByServer.computeIfAbsent(replicaId.server(), _ -> new ArrayList<>())
                                         .add(state));
             }
         }
         var shortages = new HashMap<VmName, Shortage>();
-        byServer.forEach(
+        vmsByServer.forEach(
                 (server, hostedVms) -> shortages.putAll(simulateFailure(server, hostedVms, view)));
         return shortages;
     }
 
     private static Map<VmName, Shortage> simulateFailure(
             ServerName failedServer, List<Present> vms, ClusterView view) {
-        var refusals = List.of(new PlacementRefusal(failedServer, "already down", true));
+        var excludedServers = List.of(new PlacementRefusal(failedServer, "already down", true));
         var shortages = new HashMap<VmName, Shortage>();
         var placedVms = new ArrayList<VmName>();
         var viewAfterPlacements = view;
         for (var state : vms.stream().sorted(PLACEMENT_ORDER).toList()) {
             var target =
                     ServerEligibility.bestServerIncludingQuarantined(
-                            state.vm(), viewAfterPlacements, refusals);
+                            state.vm(), viewAfterPlacements, excludedServers);
             if (target.isPresent()) {
                 placedVms.add(vmName(state));
                 viewAfterPlacements =
                         withMemoryReserved(
                                 viewAfterPlacements, target.get(), state.spec().memoryMiB());
-            } else if (ServerEligibility.bestServerIncludingQuarantined(state.vm(), view, refusals)
+            } else if (ServerEligibility.bestServerIncludingQuarantined(state.vm(), view, excludedServers)
                     .isPresent()) {
                 shortages.put(
                         vmName(state),
                         new Shortage(
                                 placedVms.subList(0, Math.min(MAX_LISTED_VMS, placedVms.size())),
                                 Math.max(0, placedVms.size() - MAX_LISTED_VMS),
-                                missingMiB(state, viewAfterPlacements, refusals)));
+                                missingMiB(state, viewAfterPlacements, excludedServers)));
             }
         }
         return shortages;
@@ -95,12 +95,12 @@ public final class FailoverCapacity {
     }
 
     private static int missingMiB(
-            Present state, ClusterView viewAfterPlacements, List<PlacementRefusal> refusals) {
+            Present state, ClusterView viewAfterPlacements, List<PlacementRefusal> excludedServers) {
         int neededMiB = state.spec().memoryMiB();
         return viewAfterPlacements.servers().stream()
                 .filter(server ->
                         ServerEligibility.canStartIgnoringQuarantine(
-                                state.vm(), server.withFreeMemory(neededMiB), refusals))
+                                state.vm(), server.withFreeMemory(neededMiB), excludedServers))
                 .mapToInt(ServerView::freeMiB)
                 .map(freeMiB -> neededMiB - freeMiB)
                 .min()

@@ -73,7 +73,7 @@ public record LeaderTransferPolicy(
         if (betterLeader.isEmpty() || streak < MIN_STABLE_POLLS) {
             return new PollResult(
                     new LeaderTransferPolicy(
-                            betterLeader, streak, nextPollCount(), backoffExponent),
+                            betterLeader, streak, nextPollsSinceTransfer(), backoffExponent),
                     Optional.empty());
         }
         int nextExponent =
@@ -89,14 +89,14 @@ public record LeaderTransferPolicy(
      * during the cooldown.
      */
     public LeaderTransferPolicy skipPoll() {
-        return new LeaderTransferPolicy(Optional.empty(), 0, nextPollCount(), backoffExponent);
+        return new LeaderTransferPolicy(Optional.empty(), 0, nextPollsSinceTransfer(), backoffExponent);
     }
 
     private int cooldownPolls() {
         return BASE_COOLDOWN_POLLS << backoffExponent;
     }
 
-    private int nextPollCount() {
+    private int nextPollsSinceTransfer() {
         return Math.min(pollsSinceTransfer + 1, MAX_COUNTED_POLLS);
     }
 
@@ -132,13 +132,13 @@ public record LeaderTransferPolicy(
                         .filter(state -> state.spec().level() == ProtectionLevel.SYSTEM)
                         .flatMap(state -> ReplicaIds.current(state).stream())
                         .anyMatch(replicaId -> replicaId.server().equals(node));
-        boolean hostsSecondary =
+        boolean hostsSecondaryOrMirror =
                 vms.stream()
                         .flatMap(state -> ReplicaIds.secondary(state).stream())
                         .anyMatch(replicaId -> replicaId.server().equals(node));
         if (hostsLockstepPrimary) {
             return 2;
         }
-        return hostsSecondary || isInMaintenance ? 1 : 0;
+        return hostsSecondaryOrMirror || isInMaintenance ? 1 : 0;
     }
 }

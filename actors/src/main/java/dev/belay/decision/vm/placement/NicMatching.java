@@ -36,7 +36,7 @@ final class NicMatching {
      * Maps NIC indexes in the requested spec to indexes in the existing spec. A new NIC has no
      * entry.
      */
-    static Map<Integer, Integer> of(VmSpec requestedSpec, VmSpec existingSpec) {
+    static Map<Integer, Integer> matchIndexes(VmSpec requestedSpec, VmSpec existingSpec) {
         var requested = requestedSpec.nics();
         var existing = existingSpec.nics();
         var matching = new NicMatching(requested, existing);

@@ -118,7 +118,7 @@ public final class PairEligibility {
         int neededMiB = secondServerMemoryMiB(vm.spec(), purpose);
         return wrongTargetRefusal(vm, purpose, target)
                 .or(() ->
-                        ServerEligibility.refusal(
+                        ServerEligibility.findRefusal(
                                 vm,
                                 neededMiB,
                                 isAdoptedVmWithSoleMirrorCandidate(vm, purpose, view)
@@ -318,7 +318,7 @@ public final class PairEligibility {
                 .orElseGet(() -> targetCpu.incompatibilityWith(sourceCpu, source.name()))
                 .or(() ->
                         targetCpu
-                                .unsupportedFlags(spec.hardware().flags())
+                                .unsupportedFlags(spec.hardware().cpuFlagsOrEmpty())
                                 .map("lacks the VM's CPU flags "::concat));
     }
 

@@ -141,7 +141,7 @@ public final class ResourceConflicts {
 
     private static Optional<String> diskConflict(
             Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {
-        if (!isSameFile(ownDisk, otherDisk)
+        if (!hasSamePath(ownDisk, otherDisk)
                 || !(ownDisk.writesToPath() || otherDisk.writesToPath())
                 || !canAccessSameFile(servers, ownDisk, other, otherDisk)) {
             return Optional.empty();
@@ -165,15 +165,15 @@ public final class ResourceConflicts {
                                 .formatted(name));
     }
 
-    private static boolean isSameFile(DiskSpec disk, DiskSpec other) {
+    private static boolean hasSamePath(DiskSpec disk, DiskSpec other) {
         return disk.path().isPresent()
                 && disk.path()
-                        .map(ResourceConflicts::normalizePath)
-                        .equals(other.path().map(ResourceConflicts::normalizePath));
+                        .map(ResourceConflicts::normalizedSegments)
+                        .equals(other.path().map(ResourceConflicts::normalizedSegments));
     }
 
     /** Returns the segments of a path, with {@code .} and {@code ..} resolved. */
-    private static List<String> normalizePath(String path) {
+    private static List<String> normalizedSegments(String path) {
         var segments = new ArrayList<String>();
         for (var segment : path.split("/", -1)) {
             if (segment.equals("..")) {

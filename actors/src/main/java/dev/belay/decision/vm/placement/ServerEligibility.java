@@ -39,7 +39,7 @@ public final class ServerEligibility {
         return rankServers(vm.spec(), view)
                 .filter(server -> hasUpToDateDisks(vm, server.name()))
                 .filter(server ->
-                        refusal(vm, vm.spec().memoryMiB(), server, priorRefusals).isEmpty())
+                        findRefusal(vm, vm.spec().memoryMiB(), server, priorRefusals).isEmpty())
                 .map(ServerView::name)
                 .findFirst();
     }
@@ -62,7 +62,7 @@ public final class ServerEligibility {
     static boolean canStartIgnoringQuarantine(
             Vm vm, ServerView server, List<PlacementRefusal> priorRefusals) {
         return hasUpToDateDisks(vm, server.name())
-                && refusal(vm, vm.spec().memoryMiB(), server.withoutQuarantine(), priorRefusals)
+                && findRefusal(vm, vm.spec().memoryMiB(), server.withoutQuarantine(), priorRefusals)
                         .isEmpty();
     }
 
@@ -73,7 +73,7 @@ public final class ServerEligibility {
                 .flatMap(server ->
                         outdatedDisksRefusal(vm, server)
                                 .or(() ->
-                                        refusal(
+                                        findRefusal(
                                                 vm,
                                                 vm.spec().memoryMiB(),
                                                 server.withoutQuarantine(),
@@ -130,7 +130,7 @@ public final class ServerEligibility {
      * Returns a refusal if the VM would fail over to a different server while an operator has
      * disarmed automatic failover. Manual starts are not affected.
      */
-    public static Optional<PlacementRefusal> disarmedRefusal(
+    public static Optional<PlacementRefusal> refusalIfFailoverDisarmed(
             Vm vm, ClusterView view, ServerName server) {
         boolean changesServer =
                 vm.failover().filter(failover -> !failover.from().equals(server)).isPresent();
@@ -140,7 +140,7 @@ public final class ServerEligibility {
     }
 
     /** Returns why the server cannot run a replica of the VM, whether primary or secondary. */
-    public static Optional<PlacementRefusal> refusal(
+    public static Optional<PlacementRefusal> findRefusal(
             Vm vm, int memoryMiB, ServerView server, List<PlacementRefusal> priorRefusals) {
         var priorRefusal =
                 priorRefusals.stream()
@@ -270,7 +270,7 @@ public final class ServerEligibility {
      */
     public static Optional<String> restartObstacle(VmState.Present state, ServerView server) {
         var spec = state.spec();
-        boolean alreadyHasMemoryThere =
+        boolean alreadyUsesMemoryOnServer =
                 Stream.concat(
                                 ReplicaIds.current(state).stream(),
                                 ReplicaIds.secondary(state)
@@ -279,7 +279,7 @@ public final class ServerEligibility {
                         .anyMatch(replicaId -> replicaId.server().equals(server.name()));
         return ineligibilityReason(
                         spec.placement(),
-                        alreadyHasMemoryThere ? 0 : spec.memoryMiB(),
+                        alreadyUsesMemoryOnServer ? 0 : spec.memoryMiB(),
                         server.withoutQuarantine())
                 .filter(_ -> state.vm().shouldRun());
     }

@@ -93,9 +93,9 @@ public record Vm(
      * stopped.
      *
      * @param spec names the images from which the mirrored disks are recreated
-     * @param start whether the VM starts afterward
+     * @param startAfterRevert whether the VM starts afterward
      */
-    public record Revert(VmSpec spec, boolean start) {}
+    public record Revert(VmSpec spec, @WireName("start") boolean startAfterRevert) {}
 
     /**
      * The VM's failures and failovers.
@@ -379,7 +379,7 @@ public record Vm(
     // --- Disks ---
 
     public Vm withGuestRunRecorded() {
-        return withDiskState(diskState.withDiskHistory(diskHistory().withRunRecorded()));
+        return withDiskState(diskState.withDiskHistory(diskHistory().markedAsHavingRun()));
     }
 
     /** Records that only the given servers and the VM's mirror have up-to-date disks. */
@@ -387,7 +387,7 @@ public record Vm(
         var upToDateServers = new TreeSet<>(Comparator.comparing(ServerName::value));
         upToDateServers.addAll(List.of(servers));
         mirror().map(ReplicaId::server).ifPresent(upToDateServers::add);
-        return spec().hasPersistentLocalDisks() ? withUpToDateServers(upToDateServers) : this;
+        return spec().hasLocalOrMirroredDisks() ? withUpToDateServers(upToDateServers) : this;
     }
 
     private Vm withUpToDateServers(Set<ServerName> upToDateServers) {

@@ -201,7 +201,7 @@ public final class VmEventHandler {
                                     : vm.withConsecutiveFailures(0));
             case VmEvent.FailoverBegan(
                             var at,
-                            var number,
+                            var failoverNumber,
                             var cause,
                             var lostReplica,
                             var requiresFencing) -> {
@@ -209,11 +209,11 @@ public final class VmEventHandler {
                         vm.failover()
                                 .map(existing ->
                                         existing.isPlanned()
-                                                ? existing.asUnplanned(number, cause)
+                                                ? existing.asUnplanned(failoverNumber, cause)
                                                 : existing)
                                 .orElseGet(() ->
                                         new Failover(
-                                                number,
+                                                failoverNumber,
                                                 cause,
                                                 lostReplica.server(),
                                                 Optional.empty(),
@@ -359,14 +359,14 @@ public final class VmEventHandler {
                                             new PlacementRefusal(
                                                     secondary.server(), reason, true))),
                             primary);
-            case VmEvent.PairAborted(_, var primary, var secondary, var reason, var skipSolo) -> {
+            case VmEvent.PairAborted(_, var primary, var secondary, var reason, var skipGoSolo) -> {
                 var refusals = new ArrayList<>(vm.pairingAttempts().refusals());
                 refusals.removeIf(refusal -> refusal.server().equals(secondary.server()));
                 refusals.add(new PlacementRefusal(secondary.server(), reason, true));
                 var updatedVm =
                         vm.withTerminatingReplica(secondary)
                                 .withPairingAttempts(vm.pairingAttempts().failures() + 1, refusals);
-                yield skipSolo
+                yield skipGoSolo
                         ? new Running(updatedVm, primary)
                         : new GoingSolo(updatedVm, primary, secondary);
             }

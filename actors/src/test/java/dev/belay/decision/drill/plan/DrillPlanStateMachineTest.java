@@ -84,7 +84,7 @@ class DrillPlanStateMachineTest {
     }
 
     @Test
-    void retriesRefusedDrillAfterOtherServers() {
+    void drillsOtherServersBeforeRetryingRefusedDrill() {
         createPlanAt("2026-10-10T12:00");
 
         assertThat(simulateDays(inBerlin("2026-10-11T00:00"), 3, Verdict.REFUSED))
@@ -156,8 +156,8 @@ class DrillPlanStateMachineTest {
     }
 
     @Test
-    void rejectsInvalidTimeOfDay() {
-        for (var invalidTime :
+    void rejectsInvalidTimeOrZone() {
+        for (var invalidSchedule :
                 List.of(
                         new Schedule(24, 0, "UTC", false),
                         new Schedule(3, 60, "UTC", false),
@@ -165,7 +165,7 @@ class DrillPlanStateMachineTest {
             assertThat(
                             submit(
                                     Instant.EPOCH,
-                                    new DrillPlanInput.PlanDrills(Optional.of(invalidTime))))
+                                    new DrillPlanInput.PlanDrills(Optional.of(invalidSchedule))))
                     .isInstanceOf(Rejected.class);
         }
     }

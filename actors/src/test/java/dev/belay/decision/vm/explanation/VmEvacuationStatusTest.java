@@ -142,7 +142,7 @@ class VmEvacuationStatusTest {
     }
 
     @Test
-    void listsVmsWithReservationsSortedAndWithoutDuplicates() {
+    void listsEachVmWithReservedMemoryOnceInNameOrder() {
         var reservation = new Reservation(EPOCH_7, MEMORY_MIB);
         var vmA = new VmName("a");
         var vmZ = new VmName("z");

@@ -122,8 +122,8 @@ class VmExplanationTest {
 
     @ParameterizedTest
     @MethodSource("states")
-    void reportsNameAndProtectionOfEachState(VmState state, String name, Protection protection) {
-        assertThat(VmExplanation.stateName(state)).isEqualTo(name);
+    void reportsNameAndProtectionOfEachState(VmState state, String apiName, Protection protection) {
+        assertThat(VmExplanation.stateName(state)).isEqualTo(apiName);
         assertThat(VmExplanation.protection(state, BOTH_SERVERS_UP.view())).isEqualTo(protection);
     }
 

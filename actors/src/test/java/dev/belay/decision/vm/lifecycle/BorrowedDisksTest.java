@@ -57,8 +57,8 @@ class BorrowedDisksTest {
                     ALPHA_REPLICA);
     private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO");
     private static final VmInput TICK = new VmInput.Tick();
-    private static final VmInput GUEST_TRANSFERRED =
-            new VmInput.GuestSent(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmInput GUEST_MEMORY_SENT =
+            new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA);
     private static final VmAction BORROW_DISKS =
             new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
 
@@ -151,7 +151,7 @@ class BorrowedDisksTest {
                                 .actions())
                 .containsExactly(
                         new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, MIGRATION_ADDRESS));
-        var solo = (GoingSolo) stateAfter(migratingState(), GUEST_TRANSFERRED);
+        var solo = (GoingSolo) stateAfter(migratingState(), GUEST_MEMORY_SENT);
         assertThat(solo.winner()).isEqualTo(BETA_REPLICA);
         assertThat(solo.vm().upToDateServers()).containsExactly(BETA);
         assertThat(solo.vm().mirror()).isEmpty();
@@ -214,15 +214,15 @@ class BorrowedDisksTest {
                         borrowingDisksState(),
                         ONLY_BETA_UP,
                         new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
-        assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(BETA);
+        assertThat(VmStateMachine.vmOf(failingOver).upToDateServers()).containsExactly(BETA);
     }
 
     /** Once its state has been transferred, the guest never resumes on the source. */
     @Test
     void restartsWhenTransferredGuestCannotResumeOnTarget() {
-        assertThat(stateAfter(borrowingDisksState(), GUEST_TRANSFERRED))
+        assertThat(stateAfter(borrowingDisksState(), GUEST_MEMORY_SENT))
                 .isInstanceOf(Stopping.class);
-        assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED))
+        assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_MEMORY_SENT))
                 .isInstanceOf(Stopping.class);
         var beta = upServer(BETA, INCARNATION_1, 4096);
         var unreachableBeta =
@@ -243,7 +243,7 @@ class BorrowedDisksTest {
         assertIgnored(
                 migratingState(),
                 context(upServer(ALPHA, INCARNATION_2, 8192), unreachableBeta),
-                GUEST_TRANSFERRED);
+                GUEST_MEMORY_SENT);
     }
 
     private static final VmDecisionContext ONLY_ALPHA_UP =

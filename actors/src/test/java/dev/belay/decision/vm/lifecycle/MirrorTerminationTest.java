@@ -59,7 +59,7 @@ class MirrorTerminationTest {
     }
 
     @Test
-    void repeatsStopUntilMirrorTerminates() {
+    void repeatsKillUntilMirrorTerminates() {
         assertThat(assertAccepted(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST).actions())
                 .contains(KILL_MIRROR);
         var failingOver = stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST);
@@ -74,7 +74,7 @@ class MirrorTerminationTest {
     }
 
     @Test
-    void keepsStoppingMirrorAfterServerIsFenced() {
+    void repeatsKillAfterPrimaryServerIsFenced() {
         var fenced =
                 stateAfter(
                         stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST),

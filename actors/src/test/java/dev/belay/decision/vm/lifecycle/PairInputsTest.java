@@ -111,7 +111,7 @@ class PairInputsTest {
         return new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
     }
 
-    private static List<VmInput> failuresOf(ReplicaId replicaId) {
+    private static List<VmInput> failureInputsFor(ReplicaId replicaId) {
         return List.of(
                 new VmInput.ReplicaGone(replicaId, Cause.DIED, "error"),
                 new VmInput.ReplicaStartFailed(replicaId, "error", true, false),
@@ -191,7 +191,7 @@ class PairInputsTest {
                             syncing, new VmInput.SyncFailed(ALPHA_REPLICA, secondary, "no image"));
 
             assertThat(
-                            VmStateMachine.vm(applyEvents(syncing, decision.events()))
+                            VmStateMachine.vmOf(applyEvents(syncing, decision.events()))
                                     .pairingAttempts()
                                     .refusals())
                     .containsExactly(refusal, new PlacementRefusal(GAMMA, "no image", true));
@@ -329,11 +329,11 @@ class PairInputsTest {
     class InLockstep {
         @Test
         void survivorWinsWhenEitherReplicaFails() {
-            for (var failure : failuresOf(ALPHA_REPLICA)) {
+            for (var failure : failureInputsFor(ALPHA_REPLICA)) {
                 assertThat(assertAccepted(LOCKSTEP, failure).actions())
                         .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
             }
-            for (var failure : failuresOf(BETA_REPLICA)) {
+            for (var failure : failureInputsFor(BETA_REPLICA)) {
                 assertThat(assertAccepted(LOCKSTEP, failure).actions())
                         .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
             }
@@ -341,9 +341,9 @@ class PairInputsTest {
 
         @Test
         void ignoresFailuresOfStaleOrUnrelatedReplicas() {
-            failuresOf(replicaId(EPOCH_6, ALPHA, INCARNATION_1))
+            failureInputsFor(replicaId(EPOCH_6, ALPHA, INCARNATION_1))
                     .forEach(failure -> assertIgnored(LOCKSTEP, failure));
-            failuresOf(replicaId(EPOCH_6, GAMMA, INCARNATION_1))
+            failureInputsFor(replicaId(EPOCH_6, GAMMA, INCARNATION_1))
                     .forEach(failure -> assertIgnored(LOCKSTEP, failure));
             assertIgnored(LOCKSTEP, new VmInput.GuestPanicked(STALE_REPLICA_ID));
         }
@@ -404,7 +404,7 @@ class PairInputsTest {
 
         /** Lease expiry is not enough in these states, because the loser may outlive its lease. */
         @Test
-        void tracksLoserUntilPowerOffWhileGoingSoloOrStopping() {
+        void vmGoingSoloOrStoppingTracksLoserUntilServerIsPoweredOff() {
             var vm = lockstepVm().withGrantedEpoch(EPOCH_8).withTerminatingReplica(BETA_REPLICA);
             for (var state :
                     List.of(

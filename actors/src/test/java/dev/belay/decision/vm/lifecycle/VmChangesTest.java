@@ -213,9 +213,9 @@ class VmChangesTest {
         /** The user would expect the new image's content, but the disk would keep its old data. */
         @Test
         void rejectsChangingImageOfDiskWithData() {
-            var otherImage =
+            var diskWithOtherImage =
                     new DiskSpec("root", DiskKind.MIRRORED, Optional.of("/srv/new.raw"), "raw", 0);
-            assertThat(rejectionMessage(STOPPED, new VmInput.ChangeSpec(specWithDisks(otherImage))))
+            assertThat(rejectionMessage(STOPPED, new VmInput.ChangeSpec(specWithDisks(diskWithOtherImage))))
                     .contains("'root' contains data", "/srv/web.raw", "different name");
         }
 
@@ -360,7 +360,7 @@ class VmChangesTest {
         }
 
         @Test
-        void changingLevelInSpecActsLikeSetProtectionLevel() {
+        void changingLevelInSpecIsSameAsSettingItDirectly() {
             assertThat(
                             decide(
                                     running,
@@ -422,7 +422,7 @@ class VmChangesTest {
             var vm = ((Stopped) stateAfter(deleted, createWithOrphanedDisks(deleted))).vm();
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
-            assertThat(vm.diskHistory().hasRun()).isTrue();
+            assertThat(vm.diskHistory().hasVmRun()).isTrue();
             assertThat(vm.diskHistory().predecessorEpoch()).isEqualTo(EPOCH_7);
             assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_7)).isTrue();
             assertThat(vm.diskHistory().orphanedDisks()).isEmpty();
@@ -475,7 +475,7 @@ class VmChangesTest {
             var vm = ((Stopped) stateAfter(new Absent(Epoch.NONE), create)).vm();
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
-            assertThat(vm.diskHistory().inheritance().orElseThrow().includes(EPOCH_7)).isTrue();
+            assertThat(vm.diskHistory().inheritance().orElseThrow().includesEpoch(EPOCH_7)).isTrue();
             assertThat(vm.diskHistory().inheritedEpochs()).isEmpty();
             assertThat(afterRunOnAlpha(vm).diskHistory().inheritance()).isEmpty();
         }
@@ -551,7 +551,7 @@ class VmChangesTest {
         var running = new VmState.Running(vmWithMirroredDisk(), Samples.ALPHA_REPLICA);
         var grow = new VmInput.ChangeSpec(specWithDisks(ROOT_DISK.withSizeMiB(500)));
 
-        assertThat(VmStateMachine.vm(stateAfter(running, grow)).isResizingDisks()).isTrue();
+        assertThat(VmStateMachine.vmOf(stateAfter(running, grow)).isResizingDisks()).isTrue();
         assertThat(VmStateMachine.decide(running, Samples.FAILOVER_DISARMED, grow))
                 .isInstanceOf(Rejected.class)
                 .asString()
@@ -559,12 +559,12 @@ class VmChangesTest {
     }
 
     @Test
-    void undoOfRevertToBackupRestoresPreviousDisks() {
+    void undoingRevertRestoresPreviousDisks() {
         var before = afterRunOnAlpha(STOPPED_VM);
         var backupSpec = specWithDisks(ROOT_DISK.withPath("/b/web-1/root.qcow2"));
         var reverted =
                 afterRunOnAlpha(
-                        VmStateMachine.vm(
+                        VmStateMachine.vmOf(
                                 stateAfter(
                                         new Stopped(before),
                                         new VmInput.Revert(backupSpec, before.spec()))));
@@ -574,7 +574,7 @@ class VmChangesTest {
                         backupSpec,
                         reverted.diskHistory().orphanedDisks().getFirst());
 
-        var undone = VmStateMachine.vm(stateAfter(new Stopped(reverted), undo));
+        var undone = VmStateMachine.vmOf(stateAfter(new Stopped(reverted), undo));
 
         assertThat(undone.upToDateServers()).isEqualTo(before.upToDateServers());
         assertThat(undone.diskHistory().ownsDisksOfEpoch(before.epoch())).isTrue();
@@ -619,7 +619,7 @@ class VmChangesTest {
                         new VmInput.ReplicaGone(Samples.ALPHA_REPLICA, VmInput.Cause.STOPPED, ""));
 
         assertThat(next).isInstanceOf(VmState.Starting.class);
-        assertThat(VmStateMachine.vm(next).consecutiveFailures()).isZero();
+        assertThat(VmStateMachine.vmOf(next).consecutiveFailures()).isZero();
     }
 
     @Test

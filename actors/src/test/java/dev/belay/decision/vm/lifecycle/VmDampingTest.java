@@ -118,7 +118,7 @@ class VmDampingTest {
         }
 
         @Test
-        void usesQuarantinedServerAsLastResortAndReportsIt() {
+        void usesQuarantinedServerAsLastResort() {
             var state =
                     stateAfter(
                             FAILING_OVER,
@@ -279,7 +279,7 @@ class VmDampingTest {
 
     @Test
     void suggestsConfirmingPowerOffWhileFencingIsSuspended() {
-        var fencingSuspended =
+        var unfencedAlpha =
                 new ServerView(
                         ALPHA,
                         INCARNATION_2,
@@ -296,7 +296,7 @@ class VmDampingTest {
         assertThat(
                         VmExplanation.of(
                                 new Running(vmThatShouldRun(), ALPHA_REPLICA),
-                                context(fencingSuspended).view()))
+                                context(unfencedAlpha).view()))
                 .contains("Last seen running on server alpha", "not responding")
                 .contains("belay server confirm-off alpha --yes-i-checked");
     }

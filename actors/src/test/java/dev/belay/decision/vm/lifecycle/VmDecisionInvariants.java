@@ -37,12 +37,12 @@ public final class VmDecisionInvariants {
         Optional<ReplicaId> activeReplicaId = ReplicaIds.current(initialState);
         Optional<ReplicaId> grantedReplicaId = Optional.empty();
         for (var event : decision.events()) {
-            var epochBeforeEvent = VmStateMachine.lastEpoch(state);
-            var stateBeforeEvent = state;
+            var previousEpoch = VmStateMachine.lastEpoch(state);
+            var previousState = state;
             state = VmEventHandler.apply(state, event);
             switch (event) {
                 case VmEvent.StartGranted(_, var replicaId) -> {
-                    var upToDate = upToDateServers(stateBeforeEvent);
+                    var upToDate = upToDateServers(previousState);
                     assertThat(upToDate.isEmpty() || upToDate.contains(replicaId.server()))
                             .as("%s is on a server with up-to-date disks: %s", replicaId, upToDate)
                             .isTrue();
@@ -53,7 +53,7 @@ public final class VmDecisionInvariants {
                             .isEmpty();
                     assertThat(replicaId.epoch())
                             .as("the epoch increases by one")
-                            .isEqualTo(epochBeforeEvent.next());
+                            .isEqualTo(previousEpoch.next());
                     assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(replicaId.epoch());
                     activeReplicaId = Optional.of(replicaId);
                     grantedReplicaId = activeReplicaId;
@@ -63,7 +63,7 @@ public final class VmDecisionInvariants {
                     assertThat(isTerminationReport(input, replicaId))
                             .as("%s must show that %s has terminated", input, replicaId)
                             .isTrue();
-                    assertOtherCopiesOutdated(state, stateBeforeEvent, replicaId);
+                    assertOtherCopiesOutdated(state, previousState, replicaId);
                     activeReplicaId = Optional.empty();
                 }
                 case VmEvent.StartFailed(_, var replicaId, _, _) -> {
@@ -75,17 +75,17 @@ public final class VmDecisionInvariants {
                                         assertThat(failed.replicaId()).isEqualTo(replicaId);
                                         assertThat(failed.neverRan()).isTrue();
                                     });
-                    assertThat(upToDateServers(state)).isEqualTo(upToDateServers(stateBeforeEvent));
+                    assertThat(upToDateServers(state)).isEqualTo(upToDateServers(previousState));
                     activeReplicaId = Optional.empty();
                 }
                 case VmEvent.FailoverBegan(_, _, _, var lostReplica, var needsFencing)
                         when needsFencing
-                                && (stateBeforeEvent instanceof VmState.Starting
-                                        || stateBeforeEvent instanceof VmState.Stopping) ->
-                        assertOtherCopiesOutdated(state, stateBeforeEvent, lostReplica);
+                                && (previousState instanceof VmState.Starting
+                                        || previousState instanceof VmState.Stopping) ->
+                        assertOtherCopiesOutdated(state, previousState, lostReplica);
                 case VmEvent.VmStarted(_, var replicaId, _) -> {
-                    assertThat(mirror(stateBeforeEvent)).isEmpty();
-                    assertOtherCopiesOutdated(state, stateBeforeEvent, replicaId);
+                    assertThat(mirror(previousState)).isEmpty();
+                    assertOtherCopiesOutdated(state, previousState, replicaId);
                 }
                 case VmEvent.LossProved(_, var replicaId, _) -> {
                     assertThat(activeReplicaId).contains(replicaId);
@@ -104,19 +104,19 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.PairGranted(_, var primary, var secondary) -> {
                     assertThat(
-                                    VmStateMachine.vm(state).isResizingDisks()
-                                            && diskLender(stateBeforeEvent).isEmpty())
+                                    VmStateMachine.vmOf(state).isResizingDisks()
+                                            && diskLender(previousState).isEmpty())
                             .as("no second disk copy may be created during a resize")
                             .isFalse();
                     assertThat(activeReplicaId).contains(primary);
                     // A VM with a disk lender may pair only with that lender, which keeps its
                     // epoch.
-                    assertThat(diskLender(stateBeforeEvent).orElse(secondary)).isEqualTo(secondary);
+                    assertThat(diskLender(previousState).orElse(secondary)).isEqualTo(secondary);
                     assertThat(secondary.epoch())
                             .isEqualTo(
-                                    diskLender(stateBeforeEvent).isPresent()
-                                            ? epochBeforeEvent
-                                            : epochBeforeEvent.next());
+                                    diskLender(previousState).isPresent()
+                                            ? previousEpoch
+                                            : previousEpoch.next());
                     assertThat(secondary.server()).isNotEqualTo(primary.server());
                 }
                 case VmEvent.LockstepReached(_, var primary, var secondary) ->
@@ -129,7 +129,7 @@ public final class VmDecisionInvariants {
                                         });
                 case VmEvent.MirrorReached(_, var primary, var mirror) -> {
                     assertThat(input).isEqualTo(new VmInput.SyncConfirmed(primary, mirror));
-                    assertThat(stateBeforeEvent)
+                    assertThat(previousState)
                             .isInstanceOfSatisfying(
                                     VmState.Syncing.class,
                                     syncing -> {
@@ -144,9 +144,9 @@ public final class VmDecisionInvariants {
                 // After this event, the mirror's disk copy receives no more writes but still counts
                 // as up to date. That is safe only if the guest has already stopped.
                 case VmEvent.MirrorEnded(_, var primary, var mirror, _) -> {
-                    assertThat(mirror(stateBeforeEvent)).contains(mirror);
+                    assertThat(mirror(previousState)).contains(mirror);
                     assertThat(mirror(state)).isEmpty();
-                    assertThat(stateBeforeEvent)
+                    assertThat(previousState)
                             .isInstanceOfAny(VmState.Waiting.class, VmState.FailingOver.class);
                     assertThat(upToDateServers(state))
                             .isSubsetOf(primary.server(), mirror.server());
@@ -154,39 +154,39 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) -> {
                     assertThat(activeReplicaId).contains(primary);
-                    assertThat(mirror(stateBeforeEvent)).contains(mirror);
-                    assertThat(diskLender(stateBeforeEvent)).isEmpty();
+                    assertThat(mirror(previousState)).contains(mirror);
+                    assertThat(diskLender(previousState)).isEmpty();
                     assertThat(diskLender(state)).contains(mirror);
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
-                        when diskLender(stateBeforeEvent).isPresent() -> {
-                    assertThat(input).isEqualTo(new VmInput.GuestSent(loser, winner));
+                        when diskLender(previousState).isPresent() -> {
+                    assertThat(input).isEqualTo(new VmInput.GuestMemorySent(loser, winner));
                     assertThat(activeReplicaId).contains(loser);
-                    assertThat(diskLender(stateBeforeEvent)).contains(winner);
+                    assertThat(diskLender(previousState)).contains(winner);
                     assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
-                    assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
+                    assertThat(VmStateMachine.vmOf(state).terminatingReplicas()).contains(loser);
                     activeReplicaId = Optional.of(winner);
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
-                        when mirror(stateBeforeEvent).isPresent() -> {
+                        when mirror(previousState).isPresent() -> {
                     assertThat(activeReplicaId)
                             .as("only the replica that runs the guest can win")
                             .contains(winner);
-                    assertThat(mirror(stateBeforeEvent)).contains(loser);
+                    assertThat(mirror(previousState)).contains(loser);
                     assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
-                    assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
+                    assertThat(VmStateMachine.vmOf(state).terminatingReplicas()).contains(loser);
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
-                        when stateBeforeEvent instanceof VmState.Syncing syncing -> {
+                        when previousState instanceof VmState.Syncing syncing -> {
                     assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIGRATION);
                     assertThat(input).isEqualTo(new VmInput.SyncConfirmed(loser, winner));
                     assertThat(winner).isEqualTo(syncing.secondary());
                     assertThat(loser).isEqualTo(syncing.primary());
-                    assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
+                    assertThat(VmStateMachine.vmOf(state).terminatingReplicas()).contains(loser);
                     activeReplicaId = Optional.of(winner);
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _) -> {
-                    assertThat(stateBeforeEvent)
+                    assertThat(previousState)
                             .isInstanceOfSatisfying(
                                     VmState.Lockstep.class,
                                     pair ->
@@ -197,10 +197,10 @@ public final class VmDecisionInvariants {
                     activeReplicaId = Optional.of(winner);
                 }
                 case VmEvent.LoserEnded(_, var replicaId, _) -> {
-                    assertThat(VmStateMachine.vm(stateBeforeEvent).terminatingReplicas())
+                    assertThat(VmStateMachine.vmOf(previousState).terminatingReplicas())
                             .contains(replicaId);
                     assertThat(
-                                    stateBeforeEvent instanceof VmState.FailingOver
+                                    previousState instanceof VmState.FailingOver
                                             ? input.equals(
                                                     new VmInput.DeadlineExtensionExpired(replicaId))
                                             : isTerminationReport(input, replicaId)
@@ -214,9 +214,9 @@ public final class VmDecisionInvariants {
                     assertThat(activeReplicaId).isEmpty();
                     assertThat(upToDateServers(state)).isEmpty();
                     assertThat(
-                                    VmStateMachine.vm(state)
+                                    VmStateMachine.vmOf(state)
                                             .diskHistory()
-                                            .ownsDisksOfEpoch(epochBeforeEvent))
+                                            .ownsDisksOfEpoch(previousEpoch))
                             .as("a reverted VM must not own an old disk copy")
                             .isFalse();
                 }
@@ -232,7 +232,7 @@ public final class VmDecisionInvariants {
                 default ->
                         assertThat(VmStateMachine.lastEpoch(state))
                                 .as("%s", event)
-                                .isEqualTo(epochBeforeEvent);
+                                .isEqualTo(previousEpoch);
             }
             assertThat(ReplicaIds.current(state))
                     .as("the active replica after %s", event)
@@ -310,7 +310,7 @@ public final class VmDecisionInvariants {
      * Asserts that a disk copy no longer counts as up to date if it may have missed a guest write.
      */
     private static void assertOtherCopiesOutdated(VmState after, VmState before, ReplicaId writer) {
-        if (VmStateMachine.vm(after).spec().isMirrored()) {
+        if (VmStateMachine.vmOf(after).spec().isMirrored()) {
             var expected =
                     Stream.concat(
                                     diskLender(before).isPresent()

@@ -64,7 +64,7 @@ class VmGuestTest {
     @Nested
     class WhenGuestPowersOff {
         @Test
-        void staysStoppedWithoutCountingFailure() {
+        void vmStaysStoppedAndNoFailureIsCounted() {
             var stopped = stateAfter(RUNNING, POWERED_OFF);
 
             assertThat(stopped)
@@ -83,8 +83,8 @@ class VmGuestTest {
         void restartsOnUserRequest() {
             var afterStartRequest = stateAfter(poweredOffState(), new VmInput.Start());
 
-            assertThat(VmStateMachine.vm(afterStartRequest).shouldRun()).isTrue();
-            assertThat(VmStateMachine.vm(afterStartRequest).problem()).isEmpty();
+            assertThat(VmStateMachine.vmOf(afterStartRequest).shouldRun()).isTrue();
+            assertThat(VmStateMachine.vmOf(afterStartRequest).problem()).isEmpty();
         }
 
         private static VmState poweredOffState() {
@@ -97,10 +97,10 @@ class VmGuestTest {
                     stateAfter(new Running(vmThatRestartsOnPowerOff(), ALPHA_REPLICA), POWERED_OFF);
 
             assertThat(starting).isInstanceOf(Starting.class);
-            assertThat(VmStateMachine.vm(starting).failoverCount())
+            assertThat(VmStateMachine.vmOf(starting).failoverCount())
                     .as("a power-off is not a failover")
                     .isZero();
-            assertThat(VmStateMachine.vm(starting).consecutiveFailures())
+            assertThat(VmStateMachine.vmOf(starting).consecutiveFailures())
                     .as("a power-off does increase the restart backoff")
                     .isEqualTo(1);
         }
@@ -116,7 +116,7 @@ class VmGuestTest {
                             new VmAction.StopReplica(BETA_REPLICA, true),
                             new VmAction.StopReplica(ALPHA_REPLICA, true));
             assertThat(stopping).isInstanceOf(Stopping.class);
-            assertThat(VmStateMachine.vm(stopping).failoverCount()).isZero();
+            assertThat(VmStateMachine.vmOf(stopping).failoverCount()).isZero();
             assertThat(
                             stateAfter(
                                     stopping,

@@ -119,7 +119,7 @@ class VmLockstepTest {
         }
 
         @Test
-        void secondaryGetsNewEpochGuardedByServerIncarnation() {
+        void grantsEpochToSecondaryOnlyIfServerIncarnationIsUnchanged() {
             var granted = new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA);
             assertThat(
                             assertAccepted(
@@ -223,7 +223,7 @@ class VmLockstepTest {
             var unpaired =
                     stateAfter(
                             goingSolo,
-                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmExplanation.of(unpaired, BOTH_SERVERS_UP.view()))
                     .contains("beta: the second server did not confirm within 10 s");
             var cleanedUp =
@@ -316,7 +316,7 @@ class VmLockstepTest {
                             VmStateMachine.decide(
                                     new GoingSolo(vm, ALPHA_REPLICA, newSecondary),
                                     BOTH_SERVERS_UP,
-                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
@@ -419,7 +419,7 @@ class VmLockstepTest {
                         assertAccepted(
                                 state,
                                 BOTH_SERVERS_UP,
-                                new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                                new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
                 assertThat(decision.actions())
                         .filteredOn(VmAction.ScheduleBackOffEnd.class::isInstance)
                         .singleElement()
@@ -444,7 +444,7 @@ class VmLockstepTest {
                                     new VmInput.ReplicaStartFailed(
                                             BETA_REPLICA, "no image", true, true)),
                             threeServers,
-                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(stateAfter(state, threeServers, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOfSatisfying(
                             Pairing.class,
@@ -569,7 +569,7 @@ class VmLockstepTest {
                     stateAfter(
                             goingSolo,
                             ONLY_BETA_UP,
-                            new VmInput.SoloDone(
+                            new VmInput.SoloStarted(
                                     BETA_REPLICA,
                                     ALPHA_REPLICA,
                                     List.of(new VmInput.Timing("promoted", 40))));
@@ -658,7 +658,7 @@ class VmLockstepTest {
                             ONLY_BETA_UP,
                             new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
             assertThat(ReplicaIds.current(state).orElseThrow().server()).isEqualTo(BETA);
-            assertThat(VmStateMachine.vm(state).upToDateServers()).containsExactly(BETA);
+            assertThat(VmStateMachine.vmOf(state).upToDateServers()).containsExactly(BETA);
         }
 
         @Test
@@ -734,7 +734,7 @@ class VmLockstepTest {
             assertThat(
                             stateAfter(
                                     LOCKSTEP,
-                                    new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, true)))
+                                    new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, true)))
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
                             goingSolo -> assertThat(goingSolo.winner()).isEqualTo(BETA_REPLICA));
@@ -743,7 +743,7 @@ class VmLockstepTest {
                             VmStateMachine.decide(
                                     LOCKSTEP,
                                     BOTH_SERVERS_UP,
-                                    new VmInput.HandOver(ALPHA_REPLICA, oldSecondary, true)))
+                                    new VmInput.SwitchoverReady(ALPHA_REPLICA, oldSecondary, true)))
                     .as("delayed handover of an earlier pair")
                     .isInstanceOf(Ignored.class);
         }
@@ -785,8 +785,8 @@ class VmLockstepTest {
             var state =
                     stateAfter(
                             goingSolo,
-                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
-            assertThat(VmStateMachine.vm(state).failoverReports()).isEmpty();
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            assertThat(VmStateMachine.vmOf(state).failoverReports()).isEmpty();
             assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .isInstanceOf(Ignored.class);
         }
@@ -797,7 +797,7 @@ class VmLockstepTest {
             assertThat(
                             stateAfter(
                                     goingSolo,
-                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             VmState.Stopping.class,
                             stopping -> assertThat(stopping.kill()).isFalse());
@@ -886,7 +886,7 @@ class VmLockstepTest {
                             starting,
                             new VmInput.ReplicaStartFailed(
                                     ALPHA_REPLICA, "timed out", true, false));
-            assertThat(VmStateMachine.vm(state).upToDateServers()).isEqualTo(Set.of(ALPHA));
+            assertThat(VmStateMachine.vmOf(state).upToDateServers()).isEqualTo(Set.of(ALPHA));
             assertThat(state).isInstanceOf(VmState.Waiting.class);
         }
 
@@ -910,7 +910,7 @@ class VmLockstepTest {
         }
 
         @Test
-        void otherCopyStaysUpToDateWhenGuestNeverRan() {
+        void otherServersDisksStayUpToDateWhenGuestNeverRan() {
             var starting =
                     new VmState.Starting(
                             lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
@@ -925,13 +925,13 @@ class VmLockstepTest {
                                         .containsExactly(ALPHA, BETA);
                             });
             var stopping = stateAfter(starting, new VmInput.Stop(true));
-            assertThat(VmStateMachine.vm(stateAfter(stopping, startFailed)).upToDateServers())
+            assertThat(VmStateMachine.vmOf(stateAfter(stopping, startFailed)).upToDateServers())
                     .containsExactly(ALPHA, BETA);
         }
 
         /** The disks count as modified unless the server reports that the guest never ran. */
         @Test
-        void otherCopyIsOutdatedWhenGuestMayHaveRun() {
+        void otherServersDisksAreOutdatedWhenGuestMayHaveRun() {
             var starting =
                     new VmState.Starting(
                             lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
@@ -945,13 +945,13 @@ class VmLockstepTest {
                                 new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"),
                                 serverLost(BETA_REPLICA),
                                 new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF))) {
-                    assertThat(VmStateMachine.vm(stateAfter(state, input)).upToDateServers())
+                    assertThat(VmStateMachine.vmOf(stateAfter(state, input)).upToDateServers())
                             .as("%s on %s", input, state)
                             .containsExactly(BETA);
                 }
             }
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
-            assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers())
+            assertThat(VmStateMachine.vmOf(stateAfter(starting, started)).upToDateServers())
                     .containsExactly(BETA);
         }
 
@@ -961,9 +961,9 @@ class VmLockstepTest {
                     stateAfter(
                             new VmState.Placing(neverStartedVm(), BETA, List.of()),
                             new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8));
-            assertThat(VmStateMachine.vm(starting).upToDateServers()).isEmpty();
+            assertThat(VmStateMachine.vmOf(starting).upToDateServers()).isEmpty();
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
-            assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers())
+            assertThat(VmStateMachine.vmOf(stateAfter(starting, started)).upToDateServers())
                     .containsExactly(BETA);
         }
 
@@ -975,7 +975,7 @@ class VmLockstepTest {
             assertThat(diskHistoryOf(waiting)).isEqualTo(new DiskHistory(EPOCH_7, false));
             var starting =
                     new VmState.Starting(
-                            VmStateMachine.vm(waiting).withGrantedEpoch(EPOCH_8), BETA_REPLICA);
+                            VmStateMachine.vmOf(waiting).withGrantedEpoch(EPOCH_8), BETA_REPLICA);
             var serverLost = new VmInput.ServerLost(BETA, INCARNATION_1, List.of());
             assertThat(diskHistoryOf(stateAfter(starting, serverLost)))
                     .isEqualTo(new DiskHistory(EPOCH_7, false));
@@ -985,7 +985,7 @@ class VmLockstepTest {
         }
 
         private static DiskHistory diskHistoryOf(VmState state) {
-            var starting = new VmState.Starting(VmStateMachine.vm(state), BETA_REPLICA);
+            var starting = new VmState.Starting(VmStateMachine.vmOf(state), BETA_REPLICA);
             return VmPendingActions.pendingActions(starting).stream()
                     .filter(VmAction.StartReplica.class::isInstance)
                     .map(action -> ((VmAction.StartReplica) action).diskHistory())

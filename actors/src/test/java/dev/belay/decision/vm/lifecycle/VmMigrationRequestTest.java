@@ -143,9 +143,9 @@ class VmMigrationRequestTest {
                                 .migrationTarget())
                 .isEmpty();
 
-        var onTarget = new Running(afterRequest.vm(), BETA_REPLICA);
+        var runningOnTarget = new Running(afterRequest.vm(), BETA_REPLICA);
         var event = new VmEvent.VmStabilized(BOTH_SERVERS_UP.at(), BETA_REPLICA.epoch());
-        assertThat(((Present) VmEventHandler.apply(onTarget, event)).vm().migrationTarget())
+        assertThat(((Present) VmEventHandler.apply(runningOnTarget, event)).vm().migrationTarget())
                 .isEmpty();
 
         var onlyAlpha = context(upServer(ALPHA, INCARNATION_2, 4096));

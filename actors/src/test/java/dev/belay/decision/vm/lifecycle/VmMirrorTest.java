@@ -148,7 +148,7 @@ class VmMirrorTest {
     }
 
     /** Returns a copy of the view in which the server is unreachable but not fenced. */
-    private static ServerView unreachable(ServerView server) {
+    private static ServerView unreachableButNotFenced(ServerView server) {
         return new ServerView(
                 server.name(),
                 server.incarnation(),
@@ -214,9 +214,9 @@ class VmMirrorTest {
         /** Mirroring transfers no guest memory, so the QEMU builds need not be compatible. */
         @Test
         void qemuVersionsNeedNotMatch() {
-            var unverified =
+            var failedSelfTestQemu =
                     new QemuInfo("9.2.0", "pc", "tcg", "max", Optional.of("self-test failed"));
-            for (var qemu : List.of(Samples.OLDER_QEMU, unverified)) {
+            for (var qemu : List.of(Samples.OLDER_QEMU, failedSelfTestQemu)) {
                 for (var context :
                         List.of(
                                 context(
@@ -309,7 +309,7 @@ class VmMirrorTest {
             var syncCompleted = new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of());
             assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, syncCompleted).actions())
                     .contains(new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
-            var mirrorReached = new VmEvent.MirrorReached(NOW, ALPHA_REPLICA, BETA_REPLICA);
+            var mirrorInSync = new VmEvent.MirrorReached(NOW, ALPHA_REPLICA, BETA_REPLICA);
             assertThat(
                             assertAccepted(
                                     SYNCING,
@@ -317,15 +317,15 @@ class VmMirrorTest {
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isEqualTo(
                             Samples.accepted(
-                                    List.of(mirrorReached),
+                                    List.of(mirrorInSync),
                                     List.of(
                                             new VmAction.ScheduleFailureCountReset(
                                                     VmRecovery.STABLE_RUN_TIME, EPOCH_8))));
-            var running = (Running) applyEvents(SYNCING, List.of(mirrorReached));
+            var running = (Running) applyEvents(SYNCING, List.of(mirrorInSync));
             assertThat(running.replicaId()).isEqualTo(ALPHA_REPLICA);
             assertThat(running.vm().mirror()).contains(BETA_REPLICA);
             assertThat(running.vm().upToDateServers()).containsExactly(ALPHA, BETA);
-            assertThat(mirrorReached.guards())
+            assertThat(mirrorInSync.guards())
                     .containsExactly(
                             new JournalGuard.Grants(ALPHA, INCARNATION_2),
                             new JournalGuard.Grants(BETA, INCARNATION_1));
@@ -337,7 +337,7 @@ class VmMirrorTest {
         }
 
         @Test
-        void ignoresConfirmationAfterServerLoss() {
+        void ignoresSyncConfirmationAfterPrimaryIsLost() {
             assertIgnored(
                     SYNCING, ONLY_BETA_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
         }
@@ -347,10 +347,10 @@ class VmMirrorTest {
             var decision =
                     assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
-            var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
-            assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
+            var goingSolo = (GoingSolo) applyEvents(SYNCING, decision.events());
+            assertThat(goingSolo.vm().upToDateServers()).containsExactly(ALPHA);
             var unmirrored =
-                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(goingSolo, new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmExplanation.of(unmirrored, BOTH_SERVERS_UP.view()))
                     .contains("Only this server has")
                     .contains("beta: the second server did not confirm within 10 s");
@@ -360,21 +360,21 @@ class VmMirrorTest {
         void mirrorStaysOutdatedWhenPrimaryIsLostDuringSync() {
             var state = stateAfter(SYNCING, serverLost(ALPHA_REPLICA));
             assertThat(state).isInstanceOf(FailingOver.class);
-            assertThat(VmStateMachine.vm(state).upToDateServers()).containsExactly(ALPHA);
+            assertThat(VmStateMachine.vmOf(state).upToDateServers()).containsExactly(ALPHA);
         }
 
         @Test
         void retriesAfterBackoffWhenMirrorDies() {
-            var solo = stateAfter(SYNCING, MIRROR_DIED);
+            var goingSolo = stateAfter(SYNCING, MIRROR_DIED);
             var decision =
                     assertAccepted(
-                            solo,
+                            goingSolo,
                             BOTH_SERVERS_UP,
-                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(decision.actions())
                     .containsExactly(
                             new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
-            var unmirrored = applyEvents(solo, decision.events());
+            var unmirrored = applyEvents(goingSolo, decision.events());
             assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
         }
@@ -398,7 +398,7 @@ class VmMirrorTest {
 
         /** The guest has run long enough to count as stable, but its mirror has not. */
         @Test
-        void guestStabilizationKeepsMirrorFailureCount() {
+        void stableGuestDoesNotResetMirrorFailureCount() {
             var newlyMirrored =
                     new Running(
                             MIRRORED.vm()
@@ -513,11 +513,11 @@ class VmMirrorTest {
         private static void assertMirrorDropped(VmInput input, VmDecisionContext context) {
             var decision = assertAccepted(MIRRORED, context, input);
             assertThat(decision.actions()).startsWith(GO_SOLO, STOP_MIRROR);
-            var solo = (GoingSolo) applyEvents(MIRRORED, decision.events());
-            assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA);
-            assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
-            assertThat(solo.vm().mirror()).isEmpty();
-            assertThat(VmPendingActions.pendingActions(solo)).contains(GO_SOLO);
+            var goingSolo = (GoingSolo) applyEvents(MIRRORED, decision.events());
+            assertThat(goingSolo.winner()).isEqualTo(ALPHA_REPLICA);
+            assertThat(goingSolo.vm().upToDateServers()).containsExactly(ALPHA);
+            assertThat(goingSolo.vm().mirror()).isEmpty();
+            assertThat(VmPendingActions.pendingActions(goingSolo)).contains(GO_SOLO);
         }
 
         /**
@@ -527,10 +527,10 @@ class VmMirrorTest {
         @Test
         void dropsMirrorThatMissesWrite() {
             assertMirrorDropped(MIRROR_MISSED_WRITE, BOTH_SERVERS_UP);
-            var solo = stateAfter(MIRRORED, MIRROR_MISSED_WRITE);
-            assertThat(VmPendingActions.pendingActions(solo)).contains(STOP_MIRROR);
+            var goingSolo = stateAfter(MIRRORED, MIRROR_MISSED_WRITE);
+            assertThat(VmPendingActions.pendingActions(goingSolo)).contains(STOP_MIRROR);
             var unmirrored =
-                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(goingSolo, new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(unmirrored).isInstanceOf(Running.class);
             var cleanedUp =
                     stateAfter(
@@ -595,9 +595,9 @@ class VmMirrorTest {
                             BOTH_SERVERS_UP,
                             new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
-            var solo = applyEvents(MIRRORED, decision.events());
+            var goingSolo = applyEvents(MIRRORED, decision.events());
             var unmirrored =
-                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(goingSolo, new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             var cleanedUp =
                     stateAfter(
                             unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
@@ -613,7 +613,7 @@ class VmMirrorTest {
         void keepsMirrorWhilePrimaryIsUnreachable() {
             var alphaUnreachable =
                     context(
-                            unreachable(upServer(ALPHA, INCARNATION_2, 8192)),
+                            unreachableButNotFenced(upServer(ALPHA, INCARNATION_2, 8192)),
                             upServer(BETA, INCARNATION_1, 4096));
             for (var input : List.of(MIRROR_DIED, serverLost(BETA_REPLICA))) {
                 assertIgnored(MIRRORED, alphaUnreachable, input);
@@ -624,7 +624,7 @@ class VmMirrorTest {
                             new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
                             new VmAction.CheckIncarnation(BETA, INCARNATION_1));
             var failingOver = stateAfter(MIRRORED, serverLost(ALPHA_REPLICA));
-            assertThat(VmStateMachine.vm(failingOver).upToDateServers())
+            assertThat(VmStateMachine.vmOf(failingOver).upToDateServers())
                     .containsExactly(ALPHA, BETA);
         }
 
@@ -632,7 +632,7 @@ class VmMirrorTest {
         void defersUpgradeToLockstepUntilPrimaryIsReachable() {
             var alphaUnreachable =
                     context(
-                            unreachable(upServer(ALPHA, INCARNATION_2, 8192)),
+                            unreachableButNotFenced(upServer(ALPHA, INCARNATION_2, 8192)),
                             upServer(BETA, INCARNATION_1, 4096));
             var upgraded =
                     stateAfter(
@@ -640,7 +640,7 @@ class VmMirrorTest {
                             alphaUnreachable,
                             new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(upgraded).isInstanceOf(Running.class);
-            assertThat(VmStateMachine.vm(upgraded).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vmOf(upgraded).upToDateServers()).containsExactly(ALPHA, BETA);
             assertIgnored(upgraded, alphaUnreachable, TICK);
             assertIgnored(upgraded, BOTH_SERVERS_UP, new VmInput.BackOffElapsed(EPOCH_8));
             assertThat(stateAfter(upgraded, TICK)).isInstanceOf(GoingSolo.class);
@@ -690,7 +690,7 @@ class VmMirrorTest {
                     stateAfter(
                             starting,
                             new VmInput.ReplicaStarted(starting.replicaId(), "pid 2", List.of()));
-            assertThat(VmStateMachine.vm(running).upToDateServers()).containsExactly(ALPHA);
+            assertThat(VmStateMachine.vmOf(running).upToDateServers()).containsExactly(ALPHA);
         }
 
         /**
@@ -720,7 +720,7 @@ class VmMirrorTest {
                             placing,
                             ONLY_BETA_UP,
                             new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8.next()));
-            assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vmOf(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
         /**
@@ -754,11 +754,11 @@ class VmMirrorTest {
                             onBeta);
             var started =
                     stateAfter(starting, new VmInput.ReplicaStarted(onBeta, "pid 2", List.of()));
-            assertThat(VmStateMachine.vm(started).terminatingReplicas()).isEmpty();
+            assertThat(VmStateMachine.vmOf(started).terminatingReplicas()).isEmpty();
             var startingOnAlpha =
                     new Starting(starting.vm(), replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(
-                            VmStateMachine.vm(
+                            VmStateMachine.vmOf(
                                             stateAfter(
                                                     startingOnAlpha,
                                                     new VmInput.ReplicaStarted(
@@ -778,7 +778,7 @@ class VmMirrorTest {
                     stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(ReplicaIds.current(starting))
                     .contains(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
-            assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vmOf(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
         /** Beta is chosen because it has the disks, although gamma has more free memory. */
@@ -848,11 +848,11 @@ class VmMirrorTest {
         void stopRequestAbortsInitialSync() {
             assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.Stop(true)).actions())
                     .containsExactly(STOP_MIRROR, new VmAction.StopReplica(ALPHA_REPLICA, true));
-            var solo = stateAfter(SYNCING, new VmInput.Stop(false));
+            var goingSolo = stateAfter(SYNCING, new VmInput.Stop(false));
             assertThat(
                             stateAfter(
-                                    solo,
-                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    goingSolo,
+                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Stopping.class);
         }
 
@@ -866,8 +866,8 @@ class VmMirrorTest {
             var withoutMirror =
                     stateAfter(
                             failingOver, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(VmStateMachine.vm(withoutMirror).mirror()).isEmpty();
-            assertThat(VmStateMachine.vm(withoutMirror).upToDateServers())
+            assertThat(VmStateMachine.vmOf(withoutMirror).mirror()).isEmpty();
+            assertThat(VmStateMachine.vmOf(withoutMirror).upToDateServers())
                     .containsExactly(ALPHA, BETA);
         }
     }
@@ -880,7 +880,7 @@ class VmMirrorTest {
                         upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU));
 
         @Test
-        void keepsMirrorUntilServerCanHostSecondary() {
+        void keepsMirrorUntilSomeServerCanHostSecondary() {
             var upgraded =
                     (Running)
                             stateAfter(
@@ -948,9 +948,9 @@ class VmMirrorTest {
 
         @Test
         void dropsMirrorAndMigratesLive() {
-            var solo = stateAfter(MIRRORED, EVACUATING_ALPHA, TICK);
+            var goingSolo = stateAfter(MIRRORED, EVACUATING_ALPHA, TICK);
             var unmirrored =
-                    stateAfter(solo, EVACUATING_ALPHA, soloDone(ALPHA_REPLICA, BETA_REPLICA));
+                    stateAfter(goingSolo, EVACUATING_ALPHA, wentSolo(ALPHA_REPLICA, BETA_REPLICA));
             var cleanedUp = stateAfter(unmirrored, EVACUATING_ALPHA, replicaStopped(BETA_REPLICA));
             var reserveDecision = assertAccepted(cleanedUp, EVACUATING_ALPHA, TICK);
             var nextEpoch = EPOCH_8.next();
@@ -997,7 +997,7 @@ class VmMirrorTest {
                     .containsExactly(BETA);
             var migrated =
                     (Present)
-                            stateAfter(resuming, EVACUATING_ALPHA, soloDone(target, ALPHA_REPLICA));
+                            stateAfter(resuming, EVACUATING_ALPHA, wentSolo(target, ALPHA_REPLICA));
             assertThat(migrated)
                     .isInstanceOfSatisfying(
                             Running.class, s -> assertThat(s.replicaId()).isEqualTo(target));
@@ -1009,8 +1009,8 @@ class VmMirrorTest {
                     .containsExactly("releasing its reserved memory");
         }
 
-        private static VmInput soloDone(ReplicaId winner, ReplicaId loser) {
-            return new VmInput.SoloDone(winner, loser, List.of());
+        private static VmInput wentSolo(ReplicaId winner, ReplicaId loser) {
+            return new VmInput.SoloStarted(winner, loser, List.of());
         }
 
         private static VmInput replicaStopped(ReplicaId replica) {
@@ -1018,7 +1018,7 @@ class VmMirrorTest {
         }
 
         @Test
-        void cancelsMigrationWhenServerIsReactivated() {
+        void cancelsMigrationWhenMaintenanceEnds() {
             assertThat(stateAfter(MIGRATING, BOTH_SERVERS_UP, TICK))
                     .isInstanceOfSatisfying(
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
@@ -1027,15 +1027,15 @@ class VmMirrorTest {
         @Test
         void cancelsMigrationWhenUpgradedToLockstep() {
             var upgrade = new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
-            var solo = stateAfter(MIGRATING, EVACUATING_ALPHA, upgrade);
-            assertThat(solo)
+            var goingSolo = stateAfter(MIGRATING, EVACUATING_ALPHA, upgrade);
+            assertThat(goingSolo)
                     .isInstanceOfSatisfying(
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
         /** The migration is retried right after the backoff. No mirror is created in between. */
         @Test
-        void retriesFailedMigration() {
+        void retriesFailedMigrationWithoutCreatingMirrorFirst() {
             var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
             var unmirrored =
                     new Running(
@@ -1086,7 +1086,7 @@ class VmMirrorTest {
         }
 
         @Test
-        void stopsMigratingAfterFiveFailures() {
+        void givesUpMigrationAfterFiveFailures() {
             var failed =
                     new Running(
                             vmWithMirroredDisk().withPairingAttempts(5, List.of()), ALPHA_REPLICA);

@@ -59,7 +59,7 @@ class VmPlacementTest {
      * An empty server list. A {@link Placement} lists the allowed, preferred and avoided servers,
      * in that order.
      */
-    private static final List<ServerName> NONE = List.of();
+    private static final List<ServerName> NO_SERVERS = List.of();
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         var decision = VmStateMachine.decide(state, context, input);
@@ -121,7 +121,7 @@ class VmPlacementTest {
 
     @Test
     void choosesPreferredServerEvenIfAnotherHasMoreCapacity() {
-        var placement = new Placement(NONE, List.of(BETA), NONE);
+        var placement = new Placement(NO_SERVERS, List.of(BETA), NO_SERVERS);
 
         assertPlacingOn(
                 BETA,
@@ -133,7 +133,7 @@ class VmPlacementTest {
 
     @Test
     void choosesAvoidedServerOnlyAsLastResort() {
-        var placement = new Placement(NONE, NONE, List.of(ALPHA));
+        var placement = new Placement(NO_SERVERS, NO_SERVERS, List.of(ALPHA));
 
         assertPlacingOn(
                 BETA,
@@ -166,8 +166,8 @@ class VmPlacementTest {
     }
 
     @Test
-    void waitsForAllowedServer() {
-        var placement = new Placement(List.of(BETA), NONE, NONE);
+    void waitsWhileOnlyAllowedServerIsDown() {
+        var placement = new Placement(List.of(BETA), NO_SERVERS, NO_SERVERS);
 
         assertThat(
                         createVm(

@@ -51,7 +51,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests when and where a failed VM restarts, and the contents of its failover report. */
 class VmRecoveryTest {
     private static final ReplicaId NEXT_REPLICA_ID = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
-    private static final VmAction SCHEDULE_COUNT_RESET =
+    private static final VmAction SCHEDULE_FAILURE_COUNT_RESET =
             new VmAction.ScheduleFailureCountReset(Duration.ofSeconds(60), EPOCH_7);
 
     private static Accepted<VmEvent, VmAction> decide(
@@ -67,7 +67,7 @@ class VmRecoveryTest {
         return new VmInput.ReplicaGone(ALPHA_REPLICA, cause, "detail");
     }
 
-    private static VmState afterPanic(Vm vm) {
+    private static VmState stateAfterPanic(Vm vm) {
         var running = new Running(vm, ALPHA_REPLICA);
         return applyEvents(
                 running, decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events());
@@ -85,7 +85,7 @@ class VmRecoveryTest {
             var state = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
             assertThat(
-                            VmStateMachine.vm(
+                            VmStateMachine.vmOf(
                                             applyEvents(
                                                     state,
                                                     decide(state, alphaReplicaGone(cause))
@@ -107,9 +107,9 @@ class VmRecoveryTest {
                                                     ALPHA_REPLICA),
                                             started)
                                     .actions())
-                    .containsExactly(SCHEDULE_COUNT_RESET);
+                    .containsExactly(SCHEDULE_FAILURE_COUNT_RESET);
             assertThat(VmPendingActions.pendingActions(runningAfterFailure))
-                    .contains(SCHEDULE_COUNT_RESET);
+                    .contains(SCHEDULE_FAILURE_COUNT_RESET);
             assertThat(decide(runningAfterFailure, new VmInput.Stabilized(EPOCH_7)).events())
                     .containsExactly(new VmEvent.VmStabilized(NOW, EPOCH_7));
             assertThat(
@@ -129,7 +129,7 @@ class VmRecoveryTest {
             assertThat(decide(new Starting(vmThatShouldRun(), ALPHA_REPLICA), started).actions())
                     .isEmpty();
             assertThat(VmPendingActions.pendingActions(running))
-                    .doesNotContain(SCHEDULE_COUNT_RESET);
+                    .doesNotContain(SCHEDULE_FAILURE_COUNT_RESET);
             assertThat(
                             VmStateMachine.decide(
                                     running, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_7)))
@@ -250,12 +250,12 @@ class VmRecoveryTest {
 
         @Test
         void restartsImmediatelyAfterFirstPanicAndBacksOffAfterSecond() {
-            var afterFirstPanic = afterPanic(vmThatShouldRun());
+            var afterFirstPanic = stateAfterPanic(vmThatShouldRun());
             assertThat(decide(afterFirstPanic, alphaReplicaGone(Cause.STOPPED)).actions())
                     .containsExactly(
                             new VmAction.StartReplica(NEXT_REPLICA_ID, SPEC, DiskHistory.NONE));
 
-            var afterSecondPanic = afterPanic(vmThatShouldRun().withConsecutiveFailures(1));
+            var afterSecondPanic = stateAfterPanic(vmThatShouldRun().withConsecutiveFailures(1));
             assertThat(decide(afterSecondPanic, alphaReplicaGone(Cause.STOPPED)).actions())
                     .containsExactly(
                             new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_7));
@@ -283,7 +283,7 @@ class VmRecoveryTest {
 
             assertThat(decision.events()).first().isEqualTo(failoverBegan(1, description, false));
             assertThat(
-                            VmStateMachine.vm(applyEvents(running, decision.events()))
+                            VmStateMachine.vmOf(applyEvents(running, decision.events()))
                                     .failover()
                                     .orElseThrow()
                                     .steps())
@@ -305,8 +305,8 @@ class VmRecoveryTest {
             var started = new VmInput.ReplicaStarted(NEXT_REPLICA_ID, "pid 1", List.of());
             var restarted = applyEvents(afterCrash, decide(afterCrash, started).events());
 
-            assertThat(VmStateMachine.vm(restarted).failover()).isEmpty();
-            assertThat(VmStateMachine.vm(restarted).failoverReports())
+            assertThat(VmStateMachine.vmOf(restarted).failover()).isEmpty();
+            assertThat(VmStateMachine.vmOf(restarted).failoverReports())
                     .singleElement()
                     .satisfies(report -> {
                         assertThat(report.number()).isEqualTo(1);
@@ -334,8 +334,8 @@ class VmRecoveryTest {
             var waiting = new Waiting(vmInFailover(), List.of());
             var stopped = applyEvents(waiting, decide(waiting, new VmInput.Stop(false)).events());
 
-            assertThat(VmStateMachine.vm(stopped).failover()).isEmpty();
-            assertThat(VmStateMachine.vm(stopped).failoverReports()).hasSize(1);
+            assertThat(VmStateMachine.vmOf(stopped).failover()).isEmpty();
+            assertThat(VmStateMachine.vmOf(stopped).failoverReports()).hasSize(1);
         }
 
         /**
@@ -343,7 +343,7 @@ class VmRecoveryTest {
          * crashes during that time.
          */
         @Test
-        void crashStartsNoFailoverWhenStopWasRequested() {
+        void skipsFailoverAfterCrashIfStopWasRequested() {
             var vm =
                     lockstepVm()
                             .withGrantedEpoch(EPOCH_8)

@@ -237,7 +237,7 @@ class VmStateMachineTest {
         }
 
         @Test
-        void ignoresExitOfEarlierEpoch() {
+        void ignoresExitOfStaleReplica() {
             assertThat(decide(RUNNING, replicaDied(STALE_REPLICA_ID))).isInstanceOf(Ignored.class);
         }
 
@@ -327,10 +327,10 @@ class VmStateMachineTest {
                         .isInstanceOf(Ignored.class);
             }
 
-            var fenceProved = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
+            var proofInput = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
             var decision =
                     (Accepted<VmEvent, VmAction>)
-                            VmStateMachine.decide(failingOver, ONLY_BETA_UP, fenceProved);
+                            VmStateMachine.decide(failingOver, ONLY_BETA_UP, proofInput);
 
             assertThat(decision.events())
                     .contains(new VmEvent.LossProved(NOW, ALPHA_REPLICA, LEASE_EXPIRY_PROOF));
@@ -395,9 +395,9 @@ class VmStateMachineTest {
 
         @Test
         void skipsBackoffWhenServerIsFenced() {
-            var fenceProved = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
+            var proofInput = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
 
-            assertThat(VmStateMachine.decide(backingOff, ONLY_BETA_UP, fenceProved))
+            assertThat(VmStateMachine.decide(backingOff, ONLY_BETA_UP, proofInput))
                     .isEqualTo(
                             accepted(
                                     List.of(new VmEvent.PlacementTried(NOW, BETA, List.of())),
@@ -436,7 +436,7 @@ class VmStateMachineTest {
         }
 
         @Test
-        void requestedStopEndsInStoppedState() {
+        void releasesMemoryOnceReplicaHasStopped() {
             var stopping = new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, false, false);
 
             assertThat(
@@ -463,7 +463,7 @@ class VmStateMachineTest {
     }
 
     @Test
-    void vmWithoutEligibleServerRetriesPlacement() {
+    void retriesPlacementWhileNoServerIsEligible() {
         Present waiting = new Waiting(vmThatShouldRun(), List.of());
 
         assertThat(VmStateMachine.decide(waiting, NO_SERVERS, new VmInput.BackOffElapsed(EPOCH_7)))

@@ -17,12 +17,12 @@ class CommonCpuFlagsTest {
             VmSpec.of(new VmName("web"), 64)
                     .withHardware(Hardware.UNSPECIFIED.withCpu(Optional.of("x86-64-v2")));
     private static final Optional<QemuInfo> NEW_INTEL =
-            server("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
+            serverWithCpu("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
     private static final Optional<QemuInfo> OLD_INTEL =
-            server("GenuineIntel", "pcid ssbd ibpb rdrand");
-    private static final Optional<QemuInfo> AMD = server("AuthenticAMD", "ssbd ibpb");
+            serverWithCpu("GenuineIntel", "pcid ssbd ibpb rdrand");
+    private static final Optional<QemuInfo> AMD = serverWithCpu("AuthenticAMD", "ssbd ibpb");
 
-    private static Optional<QemuInfo> server(String vendor, String flags) {
+    private static Optional<QemuInfo> serverWithCpu(String vendor, String flags) {
         var cpu = "default; vendor %s; flags %s hv-ipi hv-stimer".formatted(vendor, flags);
         return Optional.of(new QemuInfo("11.1.4", "pc", "kvm", cpu, Optional.empty()));
     }

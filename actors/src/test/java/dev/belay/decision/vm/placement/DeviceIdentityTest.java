@@ -123,7 +123,7 @@ class DeviceIdentityTest {
     }
 
     @Test
-    void bridgeChangeKeepsMacAndAmbiguousNicRemovalGivesWarning() {
+    void keepsMacOnBridgeChangeAndWarnsOnAmbiguousNicRemoval() {
         var vm = applyChange(NO_DEVICES, specWith("br0", "br0"));
 
         assertThat(applyChange(vm, specWith("br1", "br0")).nics())

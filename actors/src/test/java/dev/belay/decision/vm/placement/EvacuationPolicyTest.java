@@ -83,8 +83,8 @@ class EvacuationPolicyTest {
     private static final VmInput TICK = new VmInput.Tick();
 
     /** Reports that both replicas have completed the checkpoint that precedes a switchover. */
-    private static final VmInput CHECKPOINT_COMPLETED =
-            new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false);
+    private static final VmInput HAND_OVER_READY =
+            new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, false);
 
     private static final ServerView ALPHA_IN_MAINTENANCE =
             serverInMaintenance(ALPHA, INCARNATION_2, false);
@@ -138,13 +138,13 @@ class EvacuationPolicyTest {
             assertThat(actions(LOCKSTEP, EVACUATING_ALPHA, TICK))
                     .contains(new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, false));
             assertThat(stateAfter(LOCKSTEP, EVACUATING_ALPHA, TICK)).isEqualTo(LOCKSTEP);
-            var state = stateAfter(LOCKSTEP, EVACUATING_ALPHA, CHECKPOINT_COMPLETED);
+            var state = stateAfter(LOCKSTEP, EVACUATING_ALPHA, HAND_OVER_READY);
 
             assertThat(state)
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
                             solo -> assertThat(solo.winner()).isEqualTo(BETA_REPLICA));
-            assertThat(actions(LOCKSTEP, EVACUATING_ALPHA, CHECKPOINT_COMPLETED))
+            assertThat(actions(LOCKSTEP, EVACUATING_ALPHA, HAND_OVER_READY))
                     .containsExactly(
                             new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA),
                             new VmAction.StopReplica(ALPHA_REPLICA, true));
@@ -155,7 +155,7 @@ class EvacuationPolicyTest {
 
         @Test
         void cancelsSwitchoverWhenServerIsReactivated() {
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_SERVERS_UP, CHECKPOINT_COMPLETED))
+            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_SERVERS_UP, HAND_OVER_READY))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -171,7 +171,7 @@ class EvacuationPolicyTest {
                     stateAfter(
                             solo,
                             context,
-                            new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(unpaired).isInstanceOf(Running.class);
             assertThat(VmExplanation.of(unpaired, context.view()))
                     .contains("beta: it is in maintenance", "belay server activate beta");
@@ -198,13 +198,13 @@ class EvacuationPolicyTest {
                             ALPHA_IN_MAINTENANCE,
                             upServer(BETA, INCARNATION_1, 4096),
                             upServer(GAMMA, INCARNATION_1, 4096));
-            var solo = stateAfter(LOCKSTEP, context, CHECKPOINT_COMPLETED);
+            var solo = stateAfter(LOCKSTEP, context, HAND_OVER_READY);
 
             assertThat(
                             stateAfter(
                                     solo,
                                     context,
-                                    new VmInput.SoloDone(BETA_REPLICA, ALPHA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
@@ -237,7 +237,7 @@ class EvacuationPolicyTest {
                             stateAfter(
                                     solo,
                                     context,
-                                    new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
@@ -490,7 +490,7 @@ class EvacuationPolicyTest {
                     stateAfter(
                             resuming,
                             EVACUATING_ALPHA,
-                            new VmInput.SoloDone(BETA_REPLICA, ALPHA_REPLICA, List.of()));
+                            new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of()));
             assertThat(relocated)
                     .isInstanceOfSatisfying(
                             Running.class,

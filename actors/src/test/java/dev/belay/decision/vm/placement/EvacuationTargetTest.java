@@ -133,7 +133,7 @@ class EvacuationTargetTest {
 
     @Test
     void rejectsTargetWithoutDiskCopy() {
-        var mirrored =
+        var mirroredVm =
                 new Running(
                         vmWithMirroredDisk()
                                 .withGrantedEpoch(EPOCH_8)
@@ -146,7 +146,7 @@ class EvacuationTargetTest {
                         upServer(BETA, INCARNATION_1, MEMORY_MIB - 1),
                         upServer(GAMMA, INCARNATION_1, 8192, Samples.OLDER_QEMU));
 
-        assertThat(decideActions(mirrored, context, TICK)).isEmpty();
+        assertThat(decideActions(mirroredVm, context, TICK)).isEmpty();
     }
 
     /** The cluster view can lag, and may still show alpha as available. */
@@ -161,7 +161,7 @@ class EvacuationTargetTest {
     }
 
     @Test
-    void blockedStatusListsOnlyRefusalsOfOtherServers() {
+    void omitsCurrentServerFromReasonForBlockedEvacuation() {
         assertThat(
                         evacuationStatus(
                                         RUNNING,

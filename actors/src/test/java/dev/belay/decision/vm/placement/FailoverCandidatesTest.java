@@ -122,7 +122,7 @@ class FailoverCandidatesTest {
     }
 
     @Test
-    void diskConflictMessageIdentifiesOtherVm() {
+    void diskConflictMessageNamesVmThatUsesFile() {
         var runningVm = vmWithSharedDisk(new VmName("first"), true);
         var waitingVm = vmWithSharedDisk(new VmName("second"), false);
 

@@ -202,15 +202,15 @@ class UnhealthyServerTest {
     void lockstepVmSwitchesOverToHealthyServer() {
         assertThat(actions(LOCKSTEP, ONLY_BETA_HEALTHY, TICK))
                 .contains(new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, false));
-        var solo =
+        var afterHandOver =
                 stateAfter(
                         LOCKSTEP,
                         ONLY_BETA_HEALTHY,
-                        new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false));
-        assertThat(solo)
+                        new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, false));
+        assertThat(afterHandOver)
                 .isInstanceOfSatisfying(
                         GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(BETA_REPLICA));
-        assertThat(((GoingSolo) solo).vm().failover().orElseThrow().cause())
+        assertThat(((GoingSolo) afterHandOver).vm().failover().orElseThrow().cause())
                 .contains("the memory at mc0 has failed");
     }
 
@@ -288,10 +288,10 @@ class UnhealthyServerTest {
         var betaDiskFailed = context(alpha, withComponents(HEALTHY_BETA, failedDisk));
         assertThat(VmStateMachine.decide(LOCKSTEP, betaDiskFailed, secondaryRequest))
                 .isInstanceOf(Ignored.class);
-        assertThat(winner(betaDiskFailed, primaryRequest)).isEqualTo(ALPHA_REPLICA);
+        assertThat(winnerAfter(betaDiskFailed, primaryRequest)).isEqualTo(ALPHA_REPLICA);
 
         assertThat(
-                        winner(
+                        winnerAfter(
                                 context(
                                         downServer(ALPHA, INCARNATION_2),
                                         withComponents(HEALTHY_BETA, failedDisk)),
@@ -299,20 +299,20 @@ class UnhealthyServerTest {
                 .as("the primary's server is down")
                 .isEqualTo(BETA_REPLICA);
         assertThat(
-                        winner(
+                        winnerAfter(
                                 context(
                                         withComponents(alpha, failedDisk),
                                         withComponents(HEALTHY_BETA, failedDisk)),
                                 secondaryRequest))
                 .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
-        assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryRequest))
+        assertThat(winnerAfter(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryRequest))
                 .as(
                         "the primary's request is granted, because its output may be blocked until then")
                 .isEqualTo(ALPHA_REPLICA);
     }
 
-    private static ReplicaId winner(VmDecisionContext context, VmInput request) {
+    private static ReplicaId winnerAfter(VmDecisionContext context, VmInput request) {
         return ((VmState.GoingSolo) stateAfter(LOCKSTEP, context, request)).winner();
     }
 

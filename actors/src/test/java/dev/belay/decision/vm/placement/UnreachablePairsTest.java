@@ -94,7 +94,7 @@ class UnreachablePairsTest {
      * Reports the loss of the primary's server. The secondary's server counts as lost too, because
      * the cluster view has no servers.
      */
-    private static VmState bothServersLost() {
+    private static VmState stateAfterLosingBothServers() {
         var state = stateAfter(PAIR, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         assertThat(state).isInstanceOf(FailingOver.class);
         return state;
@@ -102,7 +102,7 @@ class UnreachablePairsTest {
 
     @Test
     void expiryOfBothLeasesDoesNotAllowRestart() {
-        var state = stateAfter(bothServersLost(), fenceProved(PRIMARY, FencingProof.Kind.LEASE));
+        var state = stateAfter(stateAfterLosingBothServers(), fenceProved(PRIMARY, FencingProof.Kind.LEASE));
         state = stateAfter(state, new VmInput.ServerLost(BETA, INCARNATION_1, List.of()));
         state = stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
         state = stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
@@ -129,7 +129,7 @@ class UnreachablePairsTest {
             value = FencingProof.Kind.class,
             names = {"AGENT", "REBOOTED", "CLEANED"})
     void confirmedTerminationOfPrimaryAllowsRestart(FencingProof.Kind kind) {
-        assertThat(stateAfter(bothServersLost(), fenceProved(PRIMARY, kind)))
+        assertThat(stateAfter(stateAfterLosingBothServers(), fenceProved(PRIMARY, kind)))
                 .isInstanceOf(Waiting.class);
     }
 
@@ -138,7 +138,7 @@ class UnreachablePairsTest {
             value = FencingProof.Kind.class,
             names = {"AGENT", "REBOOTED", "CLEANED"})
     void waitsForDeadlineExtensionToExpireAfterSecondaryTerminates(FencingProof.Kind kind) {
-        var state = bothServersLost();
+        var state = stateAfterLosingBothServers();
         assertThat(actions(state, fenceProved(SECONDARY, kind)))
                 .containsExactly(new VmAction.ScheduleDeadlineExtensionExpiry(SECONDARY));
         state = stateAfter(state, fenceProved(SECONDARY, kind));
@@ -154,7 +154,7 @@ class UnreachablePairsTest {
     void terminationReportAlsoSchedulesDeadlineExtensionExpiry() {
         assertThat(
                         actions(
-                                bothServersLost(),
+                                stateAfterLosingBothServers(),
                                 new VmInput.ReplicaGone(SECONDARY, VmInput.Cause.STOPPED, "")))
                 .containsExactly(new VmAction.ScheduleDeadlineExtensionExpiry(SECONDARY));
     }
@@ -183,7 +183,7 @@ class UnreachablePairsTest {
                         VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
                         SECONDARY,
                         PRIMARY);
-        state = stateAfter(state, new VmInput.SoloDone(SECONDARY, PRIMARY, List.of()));
+        state = stateAfter(state, new VmInput.SoloStarted(SECONDARY, PRIMARY, List.of()));
         state = stateAfter(state, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         assertThat(((VmState.Present) state).vm().terminatingReplicas()).isEmpty();
         assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
@@ -191,7 +191,7 @@ class UnreachablePairsTest {
     }
 
     @Test
-    void checksThatBothReplicasRunInLockstep() {
+    void pendingActionsCheckThatBothReplicasRunInLockstep() {
         assertThat(VmPendingActions.pendingActions(PAIR))
                 .contains(
                         new VmAction.CheckRunningInLockstep(PRIMARY, SECONDARY),

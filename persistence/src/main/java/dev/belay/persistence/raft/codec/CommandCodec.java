@@ -63,7 +63,7 @@ public final class CommandCodec {
                             .i64(timestamp)
                             .bytes(bytes);
             case Command.DeleteSnapshots(var persistenceId, var range) ->
-                    write(out.u8(DELETE_SNAPSHOTS).text(persistenceId), range);
+                    writeRange(out.u8(DELETE_SNAPSHOTS).text(persistenceId), range);
             case Command.RecordBoot(var node, var runId) ->
                     out.u8(RECORD_BOOT).text(node).uuid(runId);
             case Command.FoundCluster(var node, var runId, var requireAllVoters) ->
@@ -100,7 +100,7 @@ public final class CommandCodec {
         }
     }
 
-    static void write(WireWriter out, SnapshotRange range) {
+    static void writeRange(WireWriter out, SnapshotRange range) {
         out.i64(range.minSequenceNr()).i64(range.maxSequenceNr());
         out.i64(range.minTimestamp()).i64(range.maxTimestamp());
     }

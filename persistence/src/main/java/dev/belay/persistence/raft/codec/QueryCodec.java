@@ -32,7 +32,7 @@ public final class QueryCodec {
             case Query.HighestSequenceNr(var persistenceId) ->
                     out.u8(HIGHEST_SEQUENCE_NR).text(persistenceId);
             case Query.LoadSnapshot(var persistenceId, var range) ->
-                    CommandCodec.write(out.u8(LOAD_SNAPSHOT).text(persistenceId), range);
+                    CommandCodec.writeRange(out.u8(LOAD_SNAPSHOT).text(persistenceId), range);
             case Query.RenewLease(var server, var incarnation) ->
                     out.u8(RENEW_LEASE).text(server).i64(incarnation);
             case Query.History(var from, var maxEvents, var maxBytes) ->

@@ -88,11 +88,11 @@ final class FormationTable {
                     process.generation() == generation()
                             ? new JournalReply.FoundingGranted(generation())
                             : new JournalReply.FoundingRefused("a newer cluster was founded since");
-            case BOOTED -> grantIfEnoughBooted(node, process, requireAllVoters);
+            case BOOTED -> grantIfEnoughVotersBooted(node, process, requireAllVoters);
         };
     }
 
-    private JournalReply grantIfEnoughBooted(
+    private JournalReply grantIfEnoughVotersBooted(
             String node, NodeProcess process, boolean requireAllVoters) {
         var currentVoters = voters.get();
         long bootedCount = currentVoters.stream().filter(this::hasBootedSinceFounding).count();

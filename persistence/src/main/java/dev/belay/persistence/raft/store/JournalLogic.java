@@ -105,7 +105,7 @@ public final class JournalLogic {
         if (rejection.isPresent()) {
             return rejection.get();
         }
-        return switch (servers.check(append.guards())) {
+        return switch (servers.checkGuards(append.guards())) {
             case ServerTable.Outcome.Refused(var reason) -> new JournalReply.GuardRefused(reason);
             case ServerTable.Outcome.Accepted accepted -> {
                 servers.storeChanges(accepted);

@@ -122,12 +122,12 @@ public final class JournalStore implements AutoCloseable {
     }
 
     public final class View implements AutoCloseable {
-        private final MVStore.TxCounter usage;
+        private final MVStore.TxCounter versionUsage;
         private final Map<Table, RowIterator> rowsByTable = new EnumMap<>(Table.class);
 
         private View() {
             store.commit();
-            usage = store.registerVersionUsage();
+            versionUsage = store.registerVersionUsage();
             for (var table : Table.values()) {
                 rowsByTable.put(table, new RowIterator(map(table)));
             }
@@ -144,7 +144,7 @@ public final class JournalStore implements AutoCloseable {
         @Override
         public void close() {
             if (!store.isClosed()) {
-                store.deregisterVersionUsage(usage);
+                store.deregisterVersionUsage(versionUsage);
             }
         }
     }

@@ -61,18 +61,18 @@ final class ServerTable {
      * Evaluates the guards in order without storing anything. Each guard sees the changes of
      * earlier guards.
      */
-    Outcome check(List<JournalGuard> guards) {
+    Outcome checkGuards(List<JournalGuard> guards) {
         var changes = new HashMap<String, byte[]>();
         for (var guard : guards) {
             var name = guard.server().value();
             var encodedRow = Optional.ofNullable(changes.get(name)).or(() -> readRow(name));
-            var serverRow = decode(encodedRow);
-            var refusal = findRefusal(guard, serverRow);
+            var row = decode(encodedRow);
+            var refusal = findRefusal(guard, row);
             if (refusal.isPresent()) {
                 return new Outcome.Refused(
                         guard.wireText() + " does not hold: " + name + refusal.get());
             }
-            changes.put(name, encode(applyGuard(guard, serverRow)));
+            changes.put(name, encode(applyGuard(guard, row)));
         }
         return new Outcome.Accepted(changes);
     }
@@ -85,80 +85,80 @@ final class ServerTable {
         outcome.changes().forEach(store.map(Table.SERVERS)::put);
     }
 
-    private static Optional<String> findRefusal(JournalGuard guard, ServerRow serverRow) {
+    private static Optional<String> findRefusal(JournalGuard guard, ServerRow row) {
         return switch (guard) {
-            case Grants(var _, var incarnation) when serverRow.isSuspect(incarnation.value()) ->
-                    refusalIfNotCurrent(serverRow, incarnation)
+            case Grants(var _, var incarnation) when row.isSuspect(incarnation.value()) ->
+                    refusalIfNotCurrent(row, incarnation)
                             .or(() -> Optional.of(" is doubted"));
-            case Grants(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
-            case Suspects(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
-            case Trusts(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
-            case Admits(var _, var incarnation) when serverRow.isFenced(incarnation.value()) ->
-                    Optional.of(" is fenced up to #" + serverRow.fencedUpTo());
+            case Grants(var _, var incarnation) -> refusalIfNotCurrent(row, incarnation);
+            case Suspects(var _, var incarnation) -> refusalIfNotCurrent(row, incarnation);
+            case Trusts(var _, var incarnation) -> refusalIfNotCurrent(row, incarnation);
+            case Admits(var _, var incarnation) when row.isFenced(incarnation.value()) ->
+                    Optional.of(" is fenced up to #" + row.fencedUpTo());
             case Admits(var _, var incarnation)
-                    when incarnation.value() <= serverRow.admittedIncarnation() ->
-                    Optional.of(describeAdmitted(serverRow));
+                    when incarnation.value() <= row.admittedIncarnation() ->
+                    Optional.of(describeAdmitted(row));
             case Admits _ -> Optional.empty();
             case Fences _ -> Optional.empty();
         };
     }
 
     private static Optional<String> refusalIfNotCurrent(
-            ServerRow serverRow, Incarnation incarnation) {
-        if (serverRow.isFenced(incarnation.value())) {
-            return Optional.of(" is fenced up to #" + serverRow.fencedUpTo());
+            ServerRow row, Incarnation incarnation) {
+        if (row.isFenced(incarnation.value())) {
+            return Optional.of(" is fenced up to #" + row.fencedUpTo());
         }
-        return incarnation.value() == serverRow.admittedIncarnation()
+        return incarnation.value() == row.admittedIncarnation()
                 ? Optional.empty()
-                : Optional.of(describeAdmitted(serverRow));
+                : Optional.of(describeAdmitted(row));
     }
 
-    private static String describeAdmitted(ServerRow serverRow) {
-        return serverRow.admittedIncarnation() == 0
+    private static String describeAdmitted(ServerRow row) {
+        return row.admittedIncarnation() == 0
                 ? " was never admitted"
-                : "'s newest admitted incarnation is #" + serverRow.admittedIncarnation();
+                : "'s newest admitted incarnation is #" + row.admittedIncarnation();
     }
 
-    private static ServerRow applyGuard(JournalGuard guard, ServerRow serverRow) {
+    private static ServerRow applyGuard(JournalGuard guard, ServerRow row) {
         return switch (guard) {
-            case Grants _ -> serverRow;
+            case Grants _ -> row;
             case Admits(var _, var incarnation) ->
                     new ServerRow(
                             incarnation.value(),
-                            serverRow.fencedUpTo(),
-                            serverRow.suspectIncarnation());
+                            row.fencedUpTo(),
+                            row.suspectIncarnation());
             case Fences(var _, var incarnation) ->
                     new ServerRow(
-                            serverRow.admittedIncarnation(),
-                            Math.max(serverRow.fencedUpTo(), incarnation.value()),
-                            serverRow.suspectIncarnation());
+                            row.admittedIncarnation(),
+                            Math.max(row.fencedUpTo(), incarnation.value()),
+                            row.suspectIncarnation());
             case Suspects(var _, var incarnation) ->
                     new ServerRow(
-                            serverRow.admittedIncarnation(),
-                            serverRow.fencedUpTo(),
+                            row.admittedIncarnation(),
+                            row.fencedUpTo(),
                             incarnation.value());
             case Trusts _ ->
-                    new ServerRow(serverRow.admittedIncarnation(), serverRow.fencedUpTo(), 0);
+                    new ServerRow(row.admittedIncarnation(), row.fencedUpTo(), 0);
         };
     }
 
-    private static byte[] encode(ServerRow serverRow) {
+    private static byte[] encode(ServerRow row) {
         var writer =
-                new WireWriter().i64(serverRow.admittedIncarnation()).i64(serverRow.fencedUpTo());
-        return (serverRow.suspectIncarnation() == 0
+                new WireWriter().i64(row.admittedIncarnation()).i64(row.fencedUpTo());
+        return (row.suspectIncarnation() == 0
                         ? writer
-                        : writer.i64(serverRow.suspectIncarnation()))
+                        : writer.i64(row.suspectIncarnation()))
                 .toBytes();
     }
 
     Verdict leaseVerdict(String name, long incarnation) {
-        var serverRow = decode(readRow(name));
-        if (serverRow.isFenced(incarnation) || incarnation < serverRow.admittedIncarnation()) {
+        var row = decode(readRow(name));
+        if (row.isFenced(incarnation) || incarnation < row.admittedIncarnation()) {
             return incarnation <= 0 ? Verdict.UNKNOWN : Verdict.FENCED;
         }
-        if (incarnation != serverRow.admittedIncarnation() || incarnation <= 0) {
+        if (incarnation != row.admittedIncarnation() || incarnation <= 0) {
             return Verdict.UNKNOWN;
         }
-        return serverRow.isSuspect(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
+        return row.isSuspect(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
     }
 }

@@ -34,7 +34,7 @@ public final class SnapshotExport implements AutoCloseable {
                     Thread.ofPlatform().name("journal-snapshot").daemon().factory());
     private final Consumer<MVStoreException> onCorruption;
     private boolean running;
-    private TimeMark nextAttempt = TimeMark.now();
+    private TimeMark nextAttemptAt = TimeMark.now();
     private @Nullable SingleFileSnapshotInfo finishedSnapshot;
 
     public SnapshotExport(
@@ -44,7 +44,7 @@ public final class SnapshotExport implements AutoCloseable {
     }
 
     public synchronized boolean canStart() {
-        return !running && nextAttempt.hasPassed();
+        return !running && nextAttemptAt.hasPassed();
     }
 
     /** Starts writing a snapshot from a view of the store, and closes the view afterward. */
@@ -55,15 +55,15 @@ public final class SnapshotExport implements AutoCloseable {
 
     /** Registers a snapshot that has completed since the last call, and returns its Raft index. */
     public synchronized Optional<Long> registerFinishedSnapshot() {
-        var info = finishedSnapshot;
+        var snapshot = finishedSnapshot;
         finishedSnapshot = null;
         // The file may be missing, because installing a snapshot from the leader replaces the whole
         // directory.
-        if (info == null || !Files.exists(info.getFile().getPath())) {
+        if (snapshot == null || !Files.exists(snapshot.getFile().getPath())) {
             return Optional.empty();
         }
-        storage.updateLatestSnapshot(info);
-        return Optional.of(info.getIndex());
+        storage.updateLatestSnapshot(snapshot);
+        return Optional.of(snapshot.getIndex());
     }
 
     private void run(JournalStore.View storeView, TermIndex termIndex) {
@@ -80,7 +80,7 @@ public final class SnapshotExport implements AutoCloseable {
             running = false;
             // Back off after a failure. Otherwise, a full disk would cause another attempt for
             // every new log entry.
-            nextAttempt = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
+            nextAttemptAt = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
         }
     }
 

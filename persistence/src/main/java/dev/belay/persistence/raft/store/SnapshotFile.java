@@ -25,8 +25,8 @@ public final class SnapshotFile {
     private SnapshotFile() {}
 
     public static void write(JournalStore.View view, Path target) throws IOException {
-        var file = new FileOutputStream(target.toFile());
-        try (var out = new DataOutputStream(new BufferedOutputStream(file, 1 << 16))) {
+        var fileStream = new FileOutputStream(target.toFile());
+        try (var out = new DataOutputStream(new BufferedOutputStream(fileStream, 1 << 16))) {
             out.writeInt(MAGIC);
             out.writeInt(Table.values().length);
             for (var table : Table.values()) {
@@ -42,7 +42,7 @@ public final class SnapshotFile {
                 out.writeBoolean(false);
             }
             out.flush();
-            file.getFD().sync();
+            fileStream.getFD().sync();
         }
     }
 
@@ -53,9 +53,9 @@ public final class SnapshotFile {
         try (var in =
                         new DataInputStream(
                                 new BufferedInputStream(Files.newInputStream(snapshot), 1 << 16));
-                var target = JournalStore.open(newStoreFile)) {
-            read(in, target);
-            target.sync();
+                var store = JournalStore.open(newStoreFile)) {
+            read(in, store);
+            store.sync();
         }
         Files.move(
                 newStoreFile,
@@ -64,7 +64,7 @@ public final class SnapshotFile {
                 StandardCopyOption.REPLACE_EXISTING);
     }
 
-    private static void read(DataInputStream in, JournalStore target) throws IOException {
+    private static void read(DataInputStream in, JournalStore store) throws IOException {
         int magic = in.readInt();
         if (magic != MAGIC) {
             throw new IOException("Not a cluster log snapshot: the file starts with " + magic);
@@ -74,9 +74,9 @@ public final class SnapshotFile {
             for (int rowCount = 1; in.readBoolean(); rowCount++) {
                 var key = in.readUTF();
                 var value = in.readNBytes(in.readInt());
-                target.map(table).put(key, value);
+                store.map(table).put(key, value);
                 if (rowCount % ROWS_PER_COMMIT == 0) {
-                    target.commit();
+                    store.commit();
                 }
             }
         }

@@ -63,8 +63,8 @@ enum Table {
      * Returns the key of an entity's event or snapshot. Persistence IDs never contain the NUL
      * separator.
      */
-    static String entityKey(String persistenceId, long number) {
-        return persistenceId + '\0' + key(number);
+    static String entityKey(String persistenceId, long sequenceNr) {
+        return persistenceId + '\0' + key(sequenceNr);
     }
 
     static long parseSequenceNr(String key) {

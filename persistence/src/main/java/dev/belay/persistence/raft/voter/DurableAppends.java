@@ -128,7 +128,7 @@ final class DurableAppends {
         try {
             if (reply.getResult() == AppendResult.SUCCESS) {
                 awaitFlush(term, reply.getMatchIndex());
-                requireTerm(term);
+                requireCurrentTerm(term);
             }
             return reply;
         } catch (IOException e) {
@@ -146,12 +146,12 @@ final class DurableAppends {
      */
     private void awaitFlush(long term, long index) throws IOException, InterruptedException {
         while (voter.flushedIndex() < index) {
-            requireTerm(term);
+            requireCurrentTerm(term);
             Thread.sleep(FLUSH_POLL_INTERVAL);
         }
     }
 
-    private void requireTerm(long term) throws IOException {
+    private void requireCurrentTerm(long term) throws IOException {
         if (!voter.isInTerm(term)) {
             throw new IOException(
                     "This voter has moved past term %d, or could not persist that term"

@@ -121,7 +121,7 @@ public final class EmptyVoterCheck {
         if (count(reports, Completeness.NOTHING_STORED, Completeness.WHOLE) >= requiredReports) {
             return Optional.of(participation);
         }
-        return timedOut && isSafeWithoutMoreReports(participation, reports, majority)
+        return timedOut && isConclusiveWithoutMoreReports(participation, reports, majority)
                 ? Optional.of(participation)
                 : Optional.empty();
     }
@@ -133,7 +133,7 @@ public final class EmptyVoterCheck {
                 .count();
     }
 
-    private static boolean isSafeWithoutMoreReports(
+    private static boolean isConclusiveWithoutMoreReports(
             Participation participation, Collection<PeerReport> reports, int majority) {
         return switch (participation) {
             case PARTICIPATED -> true;
@@ -168,7 +168,7 @@ public final class EmptyVoterCheck {
     }
 
     private PeerReport toReport(RaftPeerId peer, VoterResponse.LogState response) {
-        if (!(ReplyCodec.decode(response.reply())
+        if (!(ReplyCodec.decode(response.registration())
                 instanceof JournalReply.VoterRegistration(var registration))) {
             throw new MalformedException("Unexpected response to a participation query");
         }
@@ -176,11 +176,11 @@ public final class EmptyVoterCheck {
         return new PeerReport(registration, completeness(response.appliedIndex(), requiredIndex));
     }
 
-    static Completeness completeness(long appliedIndex, long lastLogIndex) {
-        if (lastLogIndex < 0) {
+    static Completeness completeness(long appliedIndex, long requiredIndex) {
+        if (requiredIndex < 0) {
             return Completeness.NOTHING_STORED;
         }
-        return appliedIndex >= lastLogIndex ? Completeness.WHOLE : Completeness.PARTIAL;
+        return appliedIndex >= requiredIndex ? Completeness.WHOLE : Completeness.PARTIAL;
     }
 
     public static boolean isNoJournalError(@Nullable Throwable failure) {

@@ -51,14 +51,14 @@ public final class FreshnessCounters {
     private Map<String, Long> load() throws IOException {
         if (!isLoaded && Files.exists(file)) {
             for (var line : Files.readAllLines(file)) {
-                parseLine(line);
+                loadLine(line);
             }
         }
         isLoaded = true;
         return counters;
     }
 
-    private void parseLine(String line) throws IOException {
+    private void loadLine(String line) throws IOException {
         int separatorIndex = line.lastIndexOf(' ');
         try {
             counters.put(

@@ -405,7 +405,7 @@ public final class JournalClient implements AutoCloseable {
     CompletableFuture<VoterResponse> send(RaftPeerId voter, byte[] bytes) {
         var content = ByteString.copyFrom(bytes);
         if (localVoter.isPresent() && voter.equals(self)) {
-            return localVoter.get().stateMachine().handle(content);
+            return localVoter.get().stateMachine().handleRequest(content);
         }
         var request =
                 RaftClientRequest.newBuilder()

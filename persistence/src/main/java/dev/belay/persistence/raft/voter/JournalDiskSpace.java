@@ -32,12 +32,12 @@ public final class JournalDiskSpace {
 
     /** Returns a message if there is too little space to start a voter. */
     Optional<String> startupProblem() {
-        return checkFreeSpace(MIN_BYTES_TO_START);
+        return problemIfBelow(MIN_BYTES_TO_START);
     }
 
     /** Returns a message if a running voter may soon run out of space. */
     Optional<String> lowSpaceProblem() {
-        return checkFreeSpace(LOW_SPACE_BYTES);
+        return problemIfBelow(LOW_SPACE_BYTES);
     }
 
     /**
@@ -51,7 +51,7 @@ public final class JournalDiskSpace {
         hasWarned = problem.isPresent();
     }
 
-    private Optional<String> checkFreeSpace(long requiredBytes) {
+    private Optional<String> problemIfBelow(long requiredBytes) {
         long freeBytes;
         try {
             if (Files.notExists(directory)) {

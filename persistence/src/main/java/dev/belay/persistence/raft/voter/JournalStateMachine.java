@@ -340,11 +340,11 @@ public final class JournalStateMachine extends BaseStateMachine {
      */
     @Override
     public CompletableFuture<Message> queryStale(Message request, long minIndex) {
-        return handle(request.getContent()).thenApply(reply -> toMessage(reply.toBytes()));
+        return handleRequest(request.getContent()).thenApply(reply -> toMessage(reply.toBytes()));
     }
 
     /** Handles a request. The local client calls this method directly, bypassing Ratis. */
-    CompletableFuture<VoterResponse> handle(ByteString request) {
+    CompletableFuture<VoterResponse> handleRequest(ByteString request) {
         try {
             return Objects.requireNonNull(requestHandler).handle(request);
         } catch (RuntimeException e) {

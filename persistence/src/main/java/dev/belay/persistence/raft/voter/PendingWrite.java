@@ -24,7 +24,7 @@ final class PendingWrite {
     /** Only a failure of the latest attempt triggers a retry. Guarded by {@code this}. */
     private int latestAttempt;
 
-    private @Nullable RaftPeerId target;
+    private @Nullable RaftPeerId latestTarget;
     private @Nullable Throwable lastFailure;
 
     /**
@@ -64,7 +64,7 @@ final class PendingWrite {
     void onLeaderChanged() {
         var leader = client.leader();
         synchronized (this) {
-            if (leader == null || leader.equals(target)) {
+            if (leader == null || leader.equals(latestTarget)) {
                 return;
             }
         }
@@ -78,7 +78,7 @@ final class PendingWrite {
         int attempt;
         synchronized (this) {
             attempt = ++latestAttempt;
-            target = to;
+            latestTarget = to;
         }
         client.schedule(
                 client.attemptTimeout(),

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * server (safety.md 8).
  */
 final class QuorumRead {
-    private static final Duration NO_REPLY_RETRY_DELAY = Duration.ofMillis(500);
+    private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(500);
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(30);
 
@@ -40,7 +40,7 @@ final class QuorumRead {
     /** Guarded by {@code this}, like the fields below. */
     private final Map<RaftPeerId, JournalClient.ReadResult> latestResponses = new HashMap<>();
 
-    private final Map<RaftPeerId, Integer> attempts = new HashMap<>();
+    private final Map<RaftPeerId, Integer> attemptCounts = new HashMap<>();
     private @Nullable Throwable lastFailure;
 
     QuorumRead(JournalClient client, byte[] query, Duration timeout) {
@@ -99,9 +99,9 @@ final class QuorumRead {
         }
         int attempt;
         synchronized (this) {
-            attempt = attempts.merge(voter, 1, Integer::sum);
+            attempt = attemptCounts.merge(voter, 1, Integer::sum);
         }
-        schedule(NO_REPLY_RETRY_DELAY, () -> queryUnlessSuperseded(voter, attempt));
+        schedule(ATTEMPT_TIMEOUT, () -> queryUnlessSuperseded(voter, attempt));
         client.queryVoter(voter, query)
                 .whenComplete((response, failure) -> {
                     if (failure != null) {
@@ -119,7 +119,7 @@ final class QuorumRead {
      */
     private void queryUnlessSuperseded(RaftPeerId voter, int lastAttempt) {
         synchronized (this) {
-            if (attempts.getOrDefault(voter, 0) != lastAttempt) {
+            if (attemptCounts.getOrDefault(voter, 0) != lastAttempt) {
                 return;
             }
         }
@@ -150,7 +150,7 @@ final class QuorumRead {
             var voter = RaftPeerId.valueOf(id);
             boolean isNew;
             synchronized (this) {
-                isNew = !attempts.containsKey(voter);
+                isNew = !attemptCounts.containsKey(voter);
             }
             if (isNew) {
                 client.execute(() -> queryUnlessSuperseded(voter, 0));

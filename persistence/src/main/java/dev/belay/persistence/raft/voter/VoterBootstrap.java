@@ -36,7 +36,7 @@ public final class VoterBootstrap {
     private final JournalClient client;
     private final VoterPeer localPeer;
     private final Consumer<String> onDataLoss;
-    private final Consumer<String> onFatal;
+    private final Consumer<String> onFatalError;
     private final Runnable onRollback;
 
     private final AtomicBoolean isRolledBack = new AtomicBoolean();
@@ -47,7 +47,7 @@ public final class VoterBootstrap {
      *
      * @param onDataLoss called with instructions for the operator if the voter must not start
      *     because it has lost data
-     * @param onFatal called if the node process must exit
+     * @param onFatalError called if the node process must exit
      * @param onRollback called if the voter's directory was rolled back; retried until it succeeds
      */
     public VoterBootstrap(
@@ -55,13 +55,13 @@ public final class VoterBootstrap {
             JournalClient client,
             VoterPeer localPeer,
             Consumer<String> onDataLoss,
-            Consumer<String> onFatal,
+            Consumer<String> onFatalError,
             Runnable onRollback) {
         this.settings = settings;
         this.client = client;
         this.localPeer = localPeer;
         this.onDataLoss = onDataLoss;
-        this.onFatal = onFatal;
+        this.onFatalError = onFatalError;
         this.onRollback = onRollback;
     }
 
@@ -133,7 +133,7 @@ public final class VoterBootstrap {
         try {
             localPeer.markResyncing();
         } catch (IOException e) {
-            onFatal.accept("Cannot use the cluster log directory: " + e);
+            onFatalError.accept("Cannot use the cluster log directory: " + e);
             return;
         }
         continueOrRetry(
@@ -144,7 +144,7 @@ public final class VoterBootstrap {
                         awaitMembership();
                     } catch (IOException | RuntimeException e) {
                         LOG.error("Cannot start the Raft peer", e);
-                        onFatal.accept("Cannot start the Raft peer: " + e);
+                        onFatalError.accept("Cannot start the Raft peer: " + e);
                     }
                 },
                 this::registerAndJoin);
@@ -155,7 +155,7 @@ public final class VoterBootstrap {
      * {@link VoterChangePlanner}.
      */
     private void awaitMembership() {
-        if (isMember()) {
+        if (isInRaftConfiguration()) {
             clearResyncMarker();
             registerAfterRollbackCheck(true);
         } else {
@@ -163,7 +163,7 @@ public final class VoterBootstrap {
         }
     }
 
-    private boolean isMember() {
+    private boolean isInRaftConfiguration() {
         try {
             return localPeer.voterIds().contains(settings.node());
         } catch (IOException _) {
@@ -192,7 +192,7 @@ public final class VoterBootstrap {
             return;
         } catch (IOException | RuntimeException e) {
             LOG.error("Cannot start the Raft peer", e);
-            onFatal.accept("Cannot start the Raft peer: " + e);
+            onFatalError.accept("Cannot start the Raft peer: " + e);
             return;
         }
         start();
@@ -216,7 +216,7 @@ public final class VoterBootstrap {
             registerAfterRollbackCheck(true);
         } catch (IOException | RuntimeException e) {
             LOG.error("Cannot start the Raft peer", e);
-            onFatal.accept("Cannot start the Raft peer: " + e);
+            onFatalError.accept("Cannot start the Raft peer: " + e);
         }
     }
 
@@ -248,7 +248,7 @@ public final class VoterBootstrap {
                                 register();
                             } else {
                                 LOG.error("Cannot read this voter's rollback counter", failure);
-                                onFatal.accept("Cannot read this voter's rollback counter: " + failure);
+                                onFatalError.accept("Cannot read this voter's rollback counter: " + failure);
                             }
                         });
     }
@@ -302,15 +302,15 @@ public final class VoterBootstrap {
         }
         continueOrRetry(
                 client.sendToLeader(VoterRequestHandler.encodeRemoveVoter(settings.node())),
-                this::readmit,
+                this::requestReadmission,
                 this::requestRemovalOrReportDataLoss);
     }
 
-    private void readmit() {
+    private void requestReadmission() {
         continueOrRetry(
                 client.write(encode(new Command.ReadmitVoter(settings.node()))),
                 this::discardLogAndExit,
-                this::readmit);
+                this::requestReadmission);
     }
 
     private void discardLogAndExit() {
@@ -319,7 +319,7 @@ public final class VoterBootstrap {
         } catch (IOException e) {
             LOG.error("Cannot discard the rolled-back cluster log", e);
         }
-        onFatal.accept(
+        onFatalError.accept(
                 "This node's cluster log was rolled back to an earlier state. The other voters have readmitted the node, and it will resync on its next start");
     }
 

@@ -44,9 +44,9 @@ public final class VoterChangePlanner {
         if (!votersToAdd.isEmpty()) {
             // A sole voter waits until all new voters are ready. Otherwise the group could be stuck
             // at two voters, where the failure of either one loses the quorum.
-            var readyIds = votersToAdd.keySet().stream().filter(isResponsive).toList();
-            if (readyIds.isEmpty()
-                    || (currentVoters.size() == 1 && readyIds.size() < votersToAdd.size())) {
+            var responsiveIds = votersToAdd.keySet().stream().filter(isResponsive).toList();
+            if (responsiveIds.isEmpty()
+                    || (currentVoters.size() == 1 && responsiveIds.size() < votersToAdd.size())) {
                 return Optional.empty();
             }
             for (var departingId : departingVoters(currentVoters, desiredVoters, isResponsive)) {
@@ -55,7 +55,7 @@ public final class VoterChangePlanner {
                     nextVoters.put(departingId, currentVoters.getOrDefault(departingId, ""));
                 }
             }
-            nextVoters.put(readyIds.getFirst(), votersToAdd.get(readyIds.getFirst()));
+            nextVoters.put(responsiveIds.getFirst(), votersToAdd.get(responsiveIds.getFirst()));
         }
         return VoterConfiguration.of(nextVoters).isMajority(isResponsive)
                 ? Optional.of(Collections.unmodifiableMap(nextVoters))

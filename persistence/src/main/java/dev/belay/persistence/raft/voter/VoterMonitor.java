@@ -169,7 +169,7 @@ final class VoterMonitor {
      */
     private void checkLeaderReady(RaftServer.Division division) {
         long term = division.getInfo().getCurrentTerm();
-        if (!division.getInfo().isLeader() || hasCommittedIn(term, division)) {
+        if (!division.getInfo().isLeader() || hasCommittedInTerm(term, division)) {
             firstCommitTimer.restart(term);
         } else if (firstCommitTimer.hasElapsed(term, LEADER_READY_TIMEOUT)) {
             firstCommitTimer.restart(term);
@@ -180,7 +180,7 @@ final class VoterMonitor {
         }
     }
 
-    private static boolean hasCommittedIn(long term, RaftServer.Division division) {
+    private static boolean hasCommittedInTerm(long term, RaftServer.Division division) {
         var log = division.getRaftLog();
         var lastCommitted = log.getTermIndex(log.getLastCommittedIndex());
         return lastCommitted != null && lastCommitted.getTerm() == term;

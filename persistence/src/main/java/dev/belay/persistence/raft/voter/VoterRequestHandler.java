@@ -56,7 +56,7 @@ public final class VoterRequestHandler {
     private final RaftServer server;
     private final UnaryOperator<byte[]> localQuery;
     private final LongSupplier appliedIndex;
-    private final BooleanSupplier isInactive;
+    private final BooleanSupplier isVoterInactive;
     private final FreshnessCounters freshnessCounters;
     private final Executor executor = Executors.newVirtualThreadPerTaskExecutor();
     private final ClientId clientId = ClientId.randomId();
@@ -67,7 +67,7 @@ public final class VoterRequestHandler {
      *
      * @param localQuery runs a query against this voter's copy of the journal
      * @param appliedIndex supplies the index of the last entry in that copy
-     * @param isInactive whether this voter must not count toward a majority, because it may have
+     * @param isVoterInactive whether this voter must not count toward a majority, because it may have
      *     lost data
      * @param freshnessCounters the highest counter value that each voter has reported. A counter
      *     only grows, so a lower value reveals that the voter's data was rolled back.
@@ -76,12 +76,12 @@ public final class VoterRequestHandler {
             RaftServer server,
             UnaryOperator<byte[]> localQuery,
             LongSupplier appliedIndex,
-            BooleanSupplier isInactive,
+            BooleanSupplier isVoterInactive,
             FreshnessCounters freshnessCounters) {
         this.server = server;
         this.localQuery = localQuery;
         this.appliedIndex = appliedIndex;
-        this.isInactive = isInactive;
+        this.isVoterInactive = isVoterInactive;
         this.freshnessCounters = freshnessCounters;
     }
 
@@ -159,7 +159,7 @@ public final class VoterRequestHandler {
         var content = request.substring(1);
         return switch (request.byteAt(0)) {
             case READ ->
-                    isInactive.getAsBoolean() && !division().getInfo().isLeader()
+                    isVoterInactive.getAsBoolean() && !division().getInfo().isLeader()
                             ? inactiveFailure()
                             : CompletableFuture.completedFuture(onRead(content.toByteArray()));
             case WRITE -> onWrite(content);
@@ -191,30 +191,30 @@ public final class VoterRequestHandler {
      * a leader that is stepping down may already have a newer current term.
      */
     private VoterResponse onRead(byte[] query) {
-        long term = leaderTerm();
+        long leaderTerm = leaderTerm();
         boolean includeConfiguration = ReadWithVotersCodec.isWrappedQuery(query);
-        var reply =
-                term == 0
+        var queryResult =
+                leaderTerm == 0
                         ? new byte[0]
                         : localQuery.apply(
                                 includeConfiguration
                                         ? ReadWithVotersCodec.unwrapQuery(query)
                                         : query);
-        if (term > 0 && includeConfiguration) {
+        if (leaderTerm > 0 && includeConfiguration) {
             var configuration = VoterConfiguration.of(division().getRaftConf());
             // Recheck leadership, because a follower's configuration may be outdated or come from
             // another leader.
-            if (leaderTerm() == term) {
-                reply = ReadWithVotersCodec.wrapReply(configuration, reply);
+            if (leaderTerm() == leaderTerm) {
+                queryResult = ReadWithVotersCodec.wrapReply(configuration, queryResult);
             } else {
-                term = 0;
-                reply = new byte[0];
+                leaderTerm = 0;
+                queryResult = new byte[0];
             }
         }
         var info = division().getInfo();
         var leader = info.getLeaderId();
         return new VoterResponse.Read(
-                info.getCurrentTerm(), term, leader == null ? "" : leader.toString(), reply);
+                info.getCurrentTerm(), leaderTerm, leader == null ? "" : leader.toString(), queryResult);
     }
 
     /** Returns the term in which this voter is a ready leader, or 0 if it is not. */
@@ -235,7 +235,7 @@ public final class VoterRequestHandler {
      * index.
      */
     private CompletableFuture<VoterResponse> onLogStateQuery(byte[] query) {
-        if (isInactive.getAsBoolean()) {
+        if (isVoterInactive.getAsBoolean()) {
             return inactiveFailure();
         }
         long lastApplied = appliedIndex.getAsLong();
@@ -250,9 +250,9 @@ public final class VoterRequestHandler {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
-                        long recordedCounter = freshnessCounters.get(voter);
+                        long previousCounter = freshnessCounters.get(voter);
                         freshnessCounters.advanceTo(voter, reportedCounter);
-                        return new VoterResponse.FreshnessCounter(recordedCounter);
+                        return new VoterResponse.FreshnessCounter(previousCounter);
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
                     }

@@ -44,9 +44,9 @@ public sealed interface VoterResponse {
      *
      * @param appliedIndex the last Raft entry that the responder has applied
      * @param lastLogIndex the last entry in the responder's log, or -1 if it has never stored any
-     * @param reply the asking voter's registration, as stored by the responder
+     * @param registration the asking voter's registration, as stored by the responder
      */
-    record LogState(long appliedIndex, long lastLogIndex, byte[] reply) implements VoterResponse {}
+    record LogState(long appliedIndex, long lastLogIndex, byte[] registration) implements VoterResponse {}
 
     /**
      * The last freshness counter that the responder recorded for the asking voter. The counter

@@ -92,7 +92,7 @@ final class VoterRpc implements RpcType {
             var grpcServices =
                     (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
             services = grpcServices;
-            return requirePermitForVoteRequests(grpcServices);
+            return withVotingPermitCheck(grpcServices);
         }
 
         @Override
@@ -100,14 +100,14 @@ final class VoterRpc implements RpcType {
             return VoterRpc.this;
         }
 
-        private RaftServerRpc requirePermitForVoteRequests(GrpcServicesImpl grpcServices) {
+        private RaftServerRpc withVotingPermitCheck(GrpcServicesImpl grpcServices) {
             return proxy(
                     RaftServerRpc.class,
                     (_, method, arguments) -> {
                         if (method.getName().equals("requestVote") && !permit.isGranted()) {
                             throw new IOException(INACTIVE_MESSAGE);
                         }
-                        return call(grpcServices, method, arguments);
+                        return delegate(grpcServices, method, arguments);
                     });
         }
 
@@ -148,7 +148,7 @@ final class VoterRpc implements RpcType {
                 Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
     }
 
-    private static @Nullable Object call(
+    private static @Nullable Object delegate(
             Object target, Method method, Object @Nullable [] arguments) throws Throwable {
         try {
             return method.invoke(target, arguments);
@@ -222,9 +222,9 @@ final class VoterRpc implements RpcType {
             if (request instanceof InstallSnapshotRequestProto install
                     && install.getSnapshotChunk().getDone()) {
                 return appends.runBetweenAppends(
-                        () -> afterSnapshotInstall(call(server, method, arguments)));
+                        () -> afterSnapshotInstall(delegate(server, method, arguments)));
             }
-            return call(server, method, arguments);
+            return delegate(server, method, arguments);
         }
 
         /**
@@ -233,7 +233,7 @@ final class VoterRpc implements RpcType {
          * the same address. The old voter must not respond to requests for the new ID.
          */
         private boolean isForAnotherVoter(@Nullable Object request) {
-            var recipient =
+            var addressee =
                     switch (request) {
                         case AppendEntriesRequestProto append ->
                                 append.getServerRequest().getReplyId();
@@ -244,7 +244,7 @@ final class VoterRpc implements RpcType {
                                 VoterRequestHandler.addressee(clientRequest);
                         case null, default -> ByteString.EMPTY;
                     };
-            return !recipient.isEmpty() && !RaftPeerId.valueOf(recipient).equals(server.getId());
+            return !addressee.isEmpty() && !RaftPeerId.valueOf(addressee).equals(server.getId());
         }
 
         private CompletableFuture<AppendEntriesReplyProto> appendDurably(

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class CodecTest {
-    private static final UUID ID = new UUID(1, 2);
+    private static final UUID SAMPLE_UUID = new UUID(1, 2);
     private static final byte[] BYTES = {1, 2, 3};
     private static final SnapshotRange RANGE = new SnapshotRange(1, 2, 3, 4);
 
@@ -44,9 +44,9 @@ class CodecTest {
                 new Command.DeleteTo("vm|a", Long.MAX_VALUE),
                 new Command.SaveSnapshot("vm|a", 1, 2, BYTES),
                 new Command.DeleteSnapshots("vm|a", RANGE),
-                new Command.RecordBoot("a", ID),
-                new Command.FoundCluster("a", ID, true),
-                new Command.RecordJoin("a", ID),
+                new Command.RecordBoot("a", SAMPLE_UUID),
+                new Command.FoundCluster("a", SAMPLE_UUID, true),
+                new Command.RecordJoin("a", SAMPLE_UUID),
                 new Command.RegisterVoter("a"),
                 new Command.ReadmitVoter("a"),
                 new Command.UpgradeVersion(2));
@@ -85,26 +85,26 @@ class CodecTest {
     }
 
     private static byte[] encode(Command command) {
-        return CommandCodec.encode(new CommandCodec.Request(ID, command));
+        return CommandCodec.encode(new CommandCodec.Request(SAMPLE_UUID, command));
     }
 
     @ParameterizedTest
     @MethodSource("commands")
-    void commandRoundTripsAndWrongLengthIsRejected(Command command) {
+    void decodesCommandUnlessTruncatedOrPadded(Command command) {
         assertStrictRoundTrip(
                 encode(command), bytes -> CommandCodec.decode(bytes).command(), command);
-        assertThat(CommandCodec.decode(encode(command)).id()).isEqualTo(ID);
+        assertThat(CommandCodec.decode(encode(command)).id()).isEqualTo(SAMPLE_UUID);
     }
 
     @ParameterizedTest
     @MethodSource("queries")
-    void queryRoundTripsAndWrongLengthIsRejected(Query query) {
+    void decodesQueryUnlessTruncatedOrPadded(Query query) {
         assertStrictRoundTrip(QueryCodec.encode(query), QueryCodec::decode, query);
     }
 
     @ParameterizedTest
     @MethodSource("replies")
-    void replyRoundTripsAndWrongLengthIsRejected(JournalReply reply) {
+    void decodesReplyUnlessTruncatedOrPadded(JournalReply reply) {
         assertStrictRoundTrip(ReplyCodec.encode(reply), ReplyCodec::decode, reply);
     }
 
@@ -121,7 +121,7 @@ class CodecTest {
 
     @ParameterizedTest
     @MethodSource("voterResponses")
-    void voterResponseRoundTripsAndWrongLengthIsRejected(VoterResponse response) {
+    void decodesVoterResponseUnlessTruncatedOrPadded(VoterResponse response) {
         assertStrictRoundTrip(response.toBytes(), VoterResponse::decode, response);
     }
 

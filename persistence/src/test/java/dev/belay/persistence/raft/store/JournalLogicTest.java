@@ -89,7 +89,7 @@ class JournalLogicTest {
                 .verdict();
     }
 
-    private static JournalGuard grantGuard(long incarnation) {
+    private static JournalGuard vmStartGuard(long incarnation) {
         return new Grants(ALPHA, new Incarnation(incarnation));
     }
 
@@ -171,7 +171,7 @@ class JournalLogicTest {
                             "w",
                             true,
                             List.of(new StoredEvent(1, bytes("x"))),
-                            List.of(grantGuard(1)));
+                            List.of(vmStartGuard(1)));
             var refusal = apply(requestId, guardedAppend);
             assertThat(refusal).isInstanceOf(JournalReply.GuardRefused.class);
             append("server|alpha", 1, 1, admitGuard(1));
@@ -182,7 +182,7 @@ class JournalLogicTest {
         }
 
         @Test
-        void retainsOnlyRecentRequests() {
+        void remembersOnlyLast4096Requests() {
             for (int i = 1; i <= 5000; i++) {
                 append("vm|a", i, 1);
             }
@@ -246,30 +246,30 @@ class JournalLogicTest {
     class Guards {
         @Test
         void onlyNewestAdmittedIncarnationCanStartVms() {
-            assertThat(append("vm|a", 1, 1, grantGuard(1)))
+            assertThat(append("vm|a", 1, 1, vmStartGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("server|alpha", 1, 1, admitGuard(1))).isEqualTo(DONE);
-            assertThat(append("vm|a", 1, 1, grantGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 1, 1, vmStartGuard(1))).isEqualTo(DONE);
             assertThat(append("server|alpha", 2, 1, admitGuard(2))).isEqualTo(DONE);
-            assertThat(append("vm|a", 2, 1, grantGuard(1)))
+            assertThat(append("vm|a", 2, 1, vmStartGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("vm|a", 2, 1, grantGuard(3)))
+            assertThat(append("vm|a", 2, 1, vmStartGuard(3)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("vm|a", 2, 1, grantGuard(2))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, vmStartGuard(2))).isEqualTo(DONE);
         }
 
         @Test
         void fencedServerCannotStartVmsUntilNextIncarnation() {
             append("server|alpha", 1, 1, admitGuard(1));
             assertThat(append("server|alpha", 2, 1, fenceGuard(1))).isEqualTo(DONE);
-            assertThat(append("vm|a", 1, 1, grantGuard(1)))
+            assertThat(append("vm|a", 1, 1, vmStartGuard(1)))
                     .isEqualTo(
                             new JournalReply.GuardRefused(
                                     "Grants[server=alpha, incarnation=#1] does not hold: alpha is fenced up to #1"));
             assertThat(append("server|alpha", 3, 1, admitGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
             assertThat(append("server|alpha", 3, 1, admitGuard(2))).isEqualTo(DONE);
-            assertThat(append("vm|a", 1, 1, grantGuard(2))).isEqualTo(DONE);
+            assertThat(append("vm|a", 1, 1, vmStartGuard(2))).isEqualTo(DONE);
         }
 
         @Test
@@ -283,11 +283,11 @@ class JournalLogicTest {
 
         @Test
         void evaluatesGuardsOfOneAppendInOrder() {
-            assertThat(append("vm|a", 1, 1, admitGuard(1), grantGuard(1))).isEqualTo(DONE);
-            assertThat(append("vm|a", 2, 1, fenceGuard(1), grantGuard(1)))
+            assertThat(append("vm|a", 1, 1, admitGuard(1), vmStartGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, fenceGuard(1), vmStartGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
             // The refused append had no effect, so the server is not fenced.
-            assertThat(append("vm|a", 2, 1, grantGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, vmStartGuard(1))).isEqualTo(DONE);
         }
 
         @Test
@@ -295,13 +295,13 @@ class JournalLogicTest {
             append("server|alpha", 1, 1, admitGuard(1));
             assertThat(append("server|alpha", 2, 1, suspectGuard(1))).isEqualTo(DONE);
             assertThat(renewLease(1)).isEqualTo(Verdict.DOUBTED);
-            assertThat(append("vm|a", 1, 1, grantGuard(1)))
+            assertThat(append("vm|a", 1, 1, vmStartGuard(1)))
                     .isEqualTo(
                             new JournalReply.GuardRefused(
                                     "Grants[server=alpha, incarnation=#1] does not hold: alpha is doubted"));
             assertThat(append("server|alpha", 3, 1, trustGuard(1))).isEqualTo(DONE);
             assertThat(renewLease(1)).isEqualTo(Verdict.GRANTED);
-            assertThat(append("vm|a", 1, 1, grantGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 1, 1, vmStartGuard(1))).isEqualTo(DONE);
         }
 
         @Test
@@ -402,7 +402,7 @@ class JournalLogicTest {
         }
 
         @Test
-        void isRefusedUntilMajorityOfExistingClusterReboots() {
+        void isRefusedUntilMostVotersHaveRebooted() {
             apply(new Command.RecordBoot("a", runIdA));
             apply(new Command.RecordBoot("b", runIdB));
             requestFounding("a", runIdA);

@@ -168,7 +168,7 @@ class AcknowledgedEntriesTest {
 
             var lateAppend = sendAppend("b", term, (int) raftLog.getNextIndex(), SMALL_ENTRY_BYTES);
             spinUntil(() -> division.getInfo().getCurrentTerm() == term);
-            boolean granted = grantsVoteTo("a", term + 1, lastEntry);
+            boolean granted = requestVote("a", term + 1, lastEntry);
 
             boolean acknowledged =
                     lateAppend
@@ -212,7 +212,7 @@ class AcknowledgedEntriesTest {
         return request.toBuilder().setLeaderCommit(index).build();
     }
 
-    private boolean grantsVoteTo(String candidate, long term, Optional<TermIndex> lastEntry) {
+    private boolean requestVote(String candidate, long term, Optional<TermIndex> lastEntry) {
         var request =
                 RequestVoteRequestProto.newBuilder()
                         .setServerRequest(requestHeader(candidate))

@@ -152,25 +152,25 @@ class DurableAppendsTest {
         var started = new CompletableFuture<Boolean>();
         var firstThread = startThread(() -> appendAndBlock(started, addedToLog));
         started.get(1, TimeUnit.MINUTES);
-        var competitorStarted = new CompletableFuture<Boolean>();
-        var competitors =
+        var otherActionStarted = new CompletableFuture<Boolean>();
+        var otherThreads =
                 List.of(
-                        startThread(() -> appendAndBlock(competitorStarted, addedToLog)),
+                        startThread(() -> appendAndBlock(otherActionStarted, addedToLog)),
                         startThread(() ->
-                                appends.runBetweenAppends(() -> competitorStarted.complete(true))));
+                                appends.runBetweenAppends(() -> otherActionStarted.complete(true))));
 
-        for (var competitor : competitors) {
+        for (var otherThread : otherThreads) {
             await().atMost(Duration.ofSeconds(60))
-                    .until(() -> competitor.getState() == Thread.State.WAITING);
+                    .until(() -> otherThread.getState() == Thread.State.WAITING);
         }
-        assertThat(competitorStarted).isNotDone();
+        assertThat(otherActionStarted).isNotDone();
         addedToLog.complete(true);
 
         firstThread.join();
-        for (var competitor : competitors) {
-            competitor.join();
+        for (var otherThread : otherThreads) {
+            otherThread.join();
         }
-        assertThat(competitorStarted).isCompletedWithValue(true);
+        assertThat(otherActionStarted).isCompletedWithValue(true);
     }
 
     private boolean appendAndBlock(

@@ -59,10 +59,10 @@ class VoterChangeSimulationTest {
                     || (lastTerm == otherLastTerm && log.size() >= other.log.size());
         }
 
-        Set<Integer> writes() {
-            var writes = new HashSet<Integer>();
-            log.forEach(entry -> writes.add(entry.writeId()));
-            return writes;
+        Set<Integer> writeIds() {
+            var writeIds = new HashSet<Integer>();
+            log.forEach(entry -> writeIds.add(entry.writeId()));
+            return writeIds;
         }
     }
 
@@ -195,7 +195,7 @@ class VoterChangeSimulationTest {
             return Optional.empty();
         }
         candidate.leaderTerm = term;
-        if (!candidate.writes().containsAll(acknowledgedWrites)) {
+        if (!candidate.writeIds().containsAll(acknowledgedWrites)) {
             return Optional.of(
                     "leader %d is missing an acknowledged write".formatted(candidateIndex));
         }
@@ -270,8 +270,8 @@ class VoterChangeSimulationTest {
     }
 
     /** Copies the leader's log to a voter, unless that voter is in a newer term. */
-    private void replicate(Voter leader, int to) {
-        var follower = voters[to];
+    private void replicate(Voter leader, int followerIndex) {
+        var follower = voters[followerIndex];
         if (leader.leaderTerm > 0 && follower != leader && follower.term <= leader.leaderTerm) {
             follower.term = leader.leaderTerm;
             follower.leaderTerm = 0;
@@ -343,7 +343,7 @@ class VoterChangeSimulationTest {
             currentRead.leaderResponses.add(
                     new LeaderResponse(
                             voter.leaderTerm,
-                            committedState.writes(),
+                            committedState.writeIds(),
                             configurationForReads.apply(voter)));
         }
         for (var response : currentRead.leaderResponses) {

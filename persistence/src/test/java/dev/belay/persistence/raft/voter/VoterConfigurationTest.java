@@ -72,16 +72,16 @@ class VoterConfigurationTest {
     @Test
     void plannerReachesDesiredVotersInSafeSteps() {
         int caseCount = 0;
-        for (var from : subsets()) {
-            for (var to : subsets()) {
-                for (var deadVoters : subsets()) {
-                    if (to.isEmpty()
+        for (var initialVoters : voterSetsOfAtMostFive()) {
+            for (var desiredVoters : voterSetsOfAtMostFive()) {
+                for (var deadVoters : voterSetsOfAtMostFive()) {
+                    if (desiredVoters.isEmpty()
                             || !deadVoters.stream()
-                                    .allMatch(id -> from.contains(id) && !to.contains(id))
-                            || 2 * deadVoters.size() >= from.size()) {
+                                    .allMatch(id -> initialVoters.contains(id) && !desiredVoters.contains(id))
+                            || 2 * deadVoters.size() >= initialVoters.size()) {
                         continue;
                     }
-                    assertConverges(from, to, deadVoters);
+                    assertConverges(initialVoters, desiredVoters, deadVoters);
                     caseCount++;
                 }
             }
@@ -89,19 +89,19 @@ class VoterConfigurationTest {
         assertThat(caseCount).isGreaterThan(4000);
     }
 
-    private static void assertConverges(Set<String> from, Set<String> to, Set<String> deadVoters) {
-        var current = from;
+    private static void assertConverges(Set<String> initialVoters, Set<String> desiredVoters, Set<String> deadVoters) {
+        var current = initialVoters;
         int steps = 0;
-        while (!current.equals(to)) {
-            var step =
+        while (!current.equals(desiredVoters)) {
+            var plannedVoters =
                     VoterChangePlanner.nextVoters(
                             VoterConfiguration.of(voters(current)),
-                            voters(to),
+                            voters(desiredVoters),
                             id -> !deadVoters.contains(id));
-            assertThat(step)
-                    .as("from %s via %s to %s with dead voters %s", from, current, to, deadVoters)
+            assertThat(plannedVoters)
+                    .as("from %s via %s to %s with dead voters %s", initialVoters, current, desiredVoters, deadVoters)
                     .isPresent();
-            var next = step.get().keySet();
+            var next = plannedVoters.get().keySet();
             long retainedCount = next.stream().filter(current::contains).count();
             long addedCount = next.size() - retainedCount;
             assertThat(addedCount).isLessThanOrEqualTo(1);
@@ -142,7 +142,7 @@ class VoterConfigurationTest {
                 .isEmpty();
     }
 
-    private static List<Set<String>> subsets() {
+    private static List<Set<String>> voterSetsOfAtMostFive() {
         var subsets = new ArrayList<Set<String>>();
         for (int bits = 0; bits < 1 << IDS.size(); bits++) {
             var subset = new HashSet<String>();

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * Both formats store data in units called grains, and locate them through a directory of grain
  * tables. For the magic numbers and header offsets, see QEMU's block/vmdk.c.
  */
-public enum EsxiSnapshot {
+public enum EsxiSnapshotFormat {
     VMFS_SPARSE("vmfsSparse", 512, Integer.BYTES),
     SE_SPARSE("seSparse", 4096, Long.BYTES);
 
@@ -33,7 +33,7 @@ public enum EsxiSnapshot {
     private final int grainBytes;
     private final int entryBytes;
 
-    EsxiSnapshot(String type, int grainBytes, int entryBytes) {
+    EsxiSnapshotFormat(String type, int grainBytes, int entryBytes) {
         this.type = type;
         this.grainBytes = grainBytes;
         this.entryBytes = entryBytes;
@@ -141,13 +141,13 @@ public enum EsxiSnapshot {
                             DIRECTORY_OFFSET + tableIndex * entryBytes,
                             (tablesOffset + tableIndex * ENTRIES_PER_TABLE * entryBytes)
                                     / SECTOR_BYTES);
-                    for (int k = 0; k < BLOCK_BYTES / grainBytes; k++) {
+                    for (int grainInBlock = 0; grainInBlock < BLOCK_BYTES / grainBytes; grainInBlock++) {
                         metadata.putInt(
-                                tablesOffset + (grainIndex + k) * entryBytes,
+                                tablesOffset + (grainIndex + grainInBlock) * entryBytes,
                                 (int)
                                                 ((grainsOffset + writtenBlockCount * BLOCK_BYTES)
                                                         / SECTOR_BYTES)
-                                        + k);
+                                        + grainInBlock);
                     }
                 }
                 file.write(

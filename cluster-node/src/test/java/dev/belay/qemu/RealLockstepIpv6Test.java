@@ -26,9 +26,9 @@ import org.junit.jupiter.api.Timeout;
  */
 @Tag("lockstep")
 @Timeout(1800)
-class RealIpv6Test {
+class RealLockstepIpv6Test {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
-    private static final int TAKEOVERS = Boolean.getBoolean("belay.deep") ? 20 : 2;
+    private static final int TAKEOVER_COUNT = Boolean.getBoolean("belay.deep") ? 20 : 2;
 
     /**
      * Replies to each line with two numbers: the timestamp from the previous reply, and a new
@@ -80,7 +80,7 @@ class RealIpv6Test {
     private static void startGuest(PairLab lab) throws InterruptedException {
         var spec = lab.spec();
         lab.useSpec(
-                spec.withBoot(PairLab.bootWithArgument(spec, "belay.shell=10"))
+                spec.withKernelBoot(PairLab.bootWithArgument(spec, "belay.shell=10"))
                         .withNics(List.of(spec.nics().getFirst().withIpv6(Ipv6.HELD))));
         lab.start(lab.a, 1);
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv6(Duration.ofSeconds(1)));
@@ -94,9 +94,9 @@ class RealIpv6Test {
     void connectionsSurviveTakeoverWithoutLosingState() throws Exception {
         try (var lab = new PairLab()) {
             startGuest(lab);
-            try (var client = new ChainedReplyClient(lab.guestIpv6());
-                    var pendingClient = new ChainedReplyClient(lab.guestIpv6())) {
-                for (int epoch = 1; epoch <= TAKEOVERS; epoch++) {
+            try (var client = new ChainedReplyClient(lab.guestIpv6Address());
+                    var clientAwaitingReply = new ChainedReplyClient(lab.guestIpv6Address())) {
+                for (int epoch = 1; epoch <= TAKEOVER_COUNT; epoch++) {
                     var primary = epoch % 2 == 1 ? lab.a : lab.b;
                     var secondary = epoch % 2 == 1 ? lab.b : lab.a;
                     lab.establishPair(primary, epoch, secondary, epoch + 1);
@@ -104,7 +104,7 @@ class RealIpv6Test {
                     client.roundTrip();
                     client.roundTrip();
                     long twoRoundTripsNanos = System.nanoTime() - startNanos;
-                    pendingClient.send("");
+                    clientAwaitingReply.send("");
                     lab.qemuProcess(primary, epoch).destroyForcibly();
                     startNanos = System.nanoTime();
                     RealPairTest.awaitEvent(secondary, ReplicaEvent.PeerLost.class);
@@ -114,7 +114,7 @@ class RealIpv6Test {
                                     .pairs()
                                     .goSolo(lab.replicaId(epoch + 1), lab.replicaId(epoch)));
                     client.roundTrip();
-                    pendingClient.receive();
+                    clientAwaitingReply.receive();
                     System.out.printf(
                             "measured: takeover %d, %d ms per held reply, both answered after %d ms%n",
                             epoch,
@@ -131,8 +131,8 @@ class RealIpv6Test {
         try (var lab = new PairLab()) {
             startGuest(lab);
             lab.establishPair(lab.a, 1, lab.b, 2);
-            try (var client = new ChainedReplyClient(lab.guestIpv6());
-                    var download = new Socket(lab.guestIpv6(), 10)) {
+            try (var client = new ChainedReplyClient(lab.guestIpv6Address());
+                    var download = new Socket(lab.guestIpv6Address(), 10)) {
                 download.setSoTimeout((int) TIMEOUT.toMillis());
                 download.getOutputStream()
                         .write(

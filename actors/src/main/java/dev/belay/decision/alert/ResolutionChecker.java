@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  *
  * @param reportingNodes the nodes that have reported their local problems
  */
-public record AlertResolution(
+public record ResolutionChecker(
         ObservedCluster cluster,
         Map<VmName, VmCondition> conditions,
         BackupPlans backups,
@@ -57,7 +57,7 @@ public record AlertResolution(
                             .orElse(CLOSED);
             case DRILL -> drills.schedule().isEmpty() ? CLOSED : nodeOutcome(subject);
             case NETWORK ->
-                    cluster.nodes().stream().allMatch(AlertResolution::isResponding)
+                    cluster.nodes().stream().allMatch(ResolutionChecker::isResponding)
                             ? RESOLVED
                             : STILL_OPEN;
             case ACCESS ->

@@ -26,9 +26,9 @@ import org.apache.commons.compress.compressors.zstandard.ZstdCompressorOutputStr
  * Packages a raw disk as a VM export of another hypervisor, for the import tests.
  *
  * @param directory the output directory
- * @param disk the raw disk; its size must be a multiple of 1 MiB
+ * @param sourceDisk the raw disk; its size must be a multiple of 1 MiB
  */
-public record Exports(Path directory, Path disk, String name, String mac, boolean uefi) {
+public record ExportWriter(Path directory, Path sourceDisk, String name, String mac, boolean uefi) {
     private static final int MIB = 1 << 20;
 
     public enum Format {
@@ -48,7 +48,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
      */
     public static void main(String[] args) throws IOException {
         System.out.println(
-                new Exports(Path.of(args[1]), Path.of(args[2]), args[3], args[4], true)
+                new ExportWriter(Path.of(args[1]), Path.of(args[2]), args[3], args[4], true)
                         .write(Format.valueOf(args[0])));
     }
 
@@ -59,7 +59,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
             case OVA -> writeOva();
             case OVF -> writeOvf();
             case VMX -> {
-                convert(disk, "base.vmdk", "vmdk", "-o", "subformat=monolithicFlat");
+                convert(sourceDisk, "base.vmdk", "vmdk", "-o", "subformat=monolithicFlat");
                 runQemuImg(
                         "create",
                         "-f",
@@ -68,13 +68,13 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
                         "vmdk",
                         "-b",
                         "base.vmdk",
-                        path("base-000001.vmdk"));
+                        outputPath("base-000001.vmdk"));
                 yield Files.write(
                         directory.resolve("vm.vmx"), descriptions("base-000001.vmdk").vmx());
             }
             case HYPER_V -> writeHyperV();
             case HYPER_V_XML -> {
-                convert(disk, "Virtual Hard Disks/c.vhd", "vpc", "-o", "force_size=on");
+                convert(sourceDisk, "Virtual Hard Disks/c.vhd", "vpc", "-o", "force_size=on");
                 Files.write(
                         hyperVMachinesDirectory().resolve("vm.xml"),
                         descriptions("D:\\VMs\\c.vhd").hyperVXml());
@@ -82,12 +82,12 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
             }
             case XVA -> writeXva(ZstdCompressorOutputStream::new, ".xxhash");
             case PROXMOX -> {
-                convert(disk, "vm-100-disk-0.raw", "raw");
+                convert(sourceDisk, "vm-100-disk-0.raw", "raw");
                 yield Files.write(
                         directory.resolve("100.conf"), descriptions("vm-100-disk-0.raw").proxmox());
             }
             case LIBVIRT -> {
-                convert(disk, "base.qcow2", "qcow2");
+                convert(sourceDisk, "base.qcow2", "qcow2");
                 runQemuImg(
                         "create",
                         "-u",
@@ -97,8 +97,8 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
                         "qcow2",
                         "-b",
                         "/old/host/base.qcow2",
-                        path("top.qcow2"),
-                        "" + Files.size(disk));
+                        outputPath("top.qcow2"),
+                        "" + Files.size(sourceDisk));
                 yield Files.write(
                         directory.resolve("vm.xml"), descriptions("/old/host/top.qcow2").libvirt());
             }
@@ -107,11 +107,11 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
 
     /** Returns a generator of the VM's configuration file in each hypervisor's format. */
     public TestVmDescriptions descriptions(String diskFile) throws IOException {
-        return new TestVmDescriptions(name, 384, mac, "LAN", diskFile, Files.size(disk), uefi);
+        return new TestVmDescriptions(name, 384, mac, "LAN", diskFile, Files.size(sourceDisk), uefi);
     }
 
     private Path writeOva() throws IOException {
-        var vmdk = convert(disk, "disk.vmdk", "vmdk", "-o", "subformat=streamOptimized");
+        var vmdk = convert(sourceDisk, "disk.vmdk", "vmdk", "-o", "subformat=streamOptimized");
         var members = new LinkedHashMap<String, byte[]>();
         members.put("vm.ovf", descriptions("disk.vmdk").ovf());
         members.put("disk.vmdk", Files.readAllBytes(vmdk));
@@ -130,7 +130,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     }
 
     private Path writeOvf() throws IOException {
-        var vmdk = convert(disk, "disk.vmdk", "vmdk");
+        var vmdk = convert(sourceDisk, "disk.vmdk", "vmdk");
         assertThat(
                         Tool.run(Duration.ofMinutes(5), List.of("gzip", "-1", vmdk.toString()))
                                 .isSuccess())
@@ -143,7 +143,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
      * overwritten with noise, so an import is correct only if it applies the checkpoint.
      */
     private Path writeHyperV() throws IOException {
-        var outdatedDisk = convert(disk, "older.raw", "raw");
+        var outdatedDisk = convert(sourceDisk, "older.raw", "raw");
         try (var file = new RandomAccessFile(outdatedDisk.toFile(), "rw")) {
             var noise = new byte[2 * MIB + 1536];
             new Random(1).nextBytes(noise);
@@ -152,7 +152,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
             file.write(noise);
         }
         var base = convert(outdatedDisk, "Virtual Hard Disks/c.vhdx", "vhdx");
-        VhdxWriter.writeCheckpoint(base.resolveSibling("c_1.avhdx"), base, outdatedDisk, disk);
+        VhdxWriter.writeCheckpoint(base.resolveSibling("c_1.avhdx"), base, outdatedDisk, sourceDisk);
         Files.delete(outdatedDisk);
         Files.write(
                 hyperVMachinesDirectory().resolve("vm.vmcx"),
@@ -175,9 +175,9 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     public Path writeXva(Compression compression, String checksumSuffix) throws IOException {
         var xva = Files.createDirectories(directory).resolve("vm.xva");
         try (var tar = new TarArchiveOutputStream(compression.wrap(Files.newOutputStream(xva)));
-                var in = Files.newInputStream(disk)) {
+                var in = Files.newInputStream(sourceDisk)) {
             addEntry(tar, "ova.xml", descriptions("").xva());
-            long chunkCount = Files.size(disk) / MIB;
+            long chunkCount = Files.size(sourceDisk) / MIB;
             for (int i = 0; i < chunkCount; i++) {
                 var chunk = in.readNBytes(MIB);
                 if (i == 0) {
@@ -217,7 +217,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         tar.closeArchiveEntry();
     }
 
-    private String path(String file) {
+    private String outputPath(String file) {
         return directory.resolve(file).toString();
     }
 

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
  * Changes the ISOs in a guest's CD drives. Each ISO's block node is named after the ISO file. After
  * a restart, Belay can query these names from QEMU to find out which ISOs are inserted.
  */
-public final class GuestMedia {
-    private static final Logger log = LoggerFactory.getLogger(GuestMedia.class);
+public final class GuestCdDrives {
+    private static final Logger log = LoggerFactory.getLogger(GuestCdDrives.class);
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
     private static final Pattern DRIVE_PATH =
             Pattern.compile("(?:.*/)?" + QemuCommand.CD_DRIVE_ID_PREFIX + "(\\d)");
@@ -39,7 +39,7 @@ public final class GuestMedia {
 
     private volatile Optional<String> lastChangeError = Optional.empty();
 
-    GuestMedia(Replica replica) {
+    GuestCdDrives(Replica replica) {
         this.replica = replica;
     }
 
@@ -100,11 +100,11 @@ public final class GuestMedia {
         if (!drives.equals(currentDrives) && changeInProgress.compareAndSet(false, true)) {
             Thread.ofVirtual()
                     .name("media-" + replica.replicaId().vm())
-                    .start(() -> changeAll(drives));
+                    .start(() -> changeDrives(drives));
         }
     }
 
-    private void changeAll(List<CdromSpec> drives) {
+    private void changeDrives(List<CdromSpec> drives) {
         // The drives' contents are unknown until the change completes.
         currentDrives = List.of();
         try {
@@ -129,7 +129,7 @@ public final class GuestMedia {
     /** Returns the block node names of the inserted ISOs, by drive index. */
     private Map<Integer, String> queryInsertedNodes() {
         var nodes = new HashMap<Integer, String>();
-        for (var device : Await.result(client().execute("query-block", COMMAND_TIMEOUT))) {
+        for (var device : Await.result(qmp().execute("query-block", COMMAND_TIMEOUT))) {
             var driveMatcher = DRIVE_PATH.matcher(device.path("qdev").asText());
             if (driveMatcher.matches() && device.has("inserted")) {
                 nodes.put(
@@ -156,16 +156,16 @@ public final class GuestMedia {
         newNodeOptions.ifPresent(node -> {
             // An earlier attempt may have added the node already.
             tryRemoveNode(node.path("node-name").asText());
-            run("blockdev-add", node);
+            runQmp("blockdev-add", node);
         });
-        run("blockdev-open-tray", driveArguments(index).put("force", true));
+        runQmp("blockdev-open-tray", driveArguments(index).put("force", true));
         if (oldNodeName.isPresent()) {
-            run("blockdev-remove-medium", driveArguments(index));
+            runQmp("blockdev-remove-medium", driveArguments(index));
             tryRemoveNode(oldNodeName.get());
         }
         newNodeName.ifPresent(node ->
-                run("blockdev-insert-medium", driveArguments(index).put("node-name", node)));
-        run("blockdev-close-tray", driveArguments(index));
+                runQmp("blockdev-insert-medium", driveArguments(index).put("node-name", node)));
+        runQmp("blockdev-close-tray", driveArguments(index));
         log.info(
                 "{} now has {} in CD drive '{}'",
                 replica.replicaId(),
@@ -179,7 +179,7 @@ public final class GuestMedia {
 
     private void tryRemoveNode(String name) {
         try {
-            run("blockdev-del", QmpClient.arguments().put("node-name", name));
+            runQmp("blockdev-del", QmpClient.arguments().put("node-name", name));
         } catch (QmpException e) {
             if (e.kind() != QmpException.Kind.REFUSED) {
                 throw e;
@@ -187,11 +187,11 @@ public final class GuestMedia {
         }
     }
 
-    private void run(String command, ObjectNode arguments) {
-        Await.result(client().execute(command, arguments, COMMAND_TIMEOUT));
+    private void runQmp(String command, ObjectNode arguments) {
+        Await.result(qmp().execute(command, arguments, COMMAND_TIMEOUT));
     }
 
-    private QmpClient client() {
+    private QmpClient qmp() {
         var client = replica.qmp();
         if (client == null) {
             throw QmpException.of(
