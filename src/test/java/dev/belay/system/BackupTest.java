@@ -47,7 +47,7 @@ class BackupTest {
                         .isBetween(linesBefore, lockstepVm.appendLine());
             }
             assertThat(backupCount(directory))
-                    .as("the first backup was pruned, because the VM restored from it has started")
+                    .as("the first backup was pruned, because the restored VM no longer needs it")
                     .isEqualTo(1);
             for (var vm : List.of("restored1", "restored2")) {
                 RawApi.call(LAB.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");

@@ -271,7 +271,7 @@ final class Browser implements AutoCloseable {
             var value = JSON.readTree(response.body()).path("value");
             if (response.statusCode() != 200) {
                 throw new IllegalStateException(
-                        "Expected the browser to do %s, but: %s"
+                        "The WebDriver request %s failed: %s"
                                 .formatted(body, value.path("message").asText()));
             }
             return value;

@@ -153,7 +153,7 @@ class SuitePlanTest {
                 .allSatisfy((file, source) -> {
                     if (HEAVY_FIXTURE.matcher(source).find()) {
                         assertThat(source.lines().anyMatch(line -> line.startsWith("@Tag(")))
-                                .as("%s has a topic as its tag", file.getFileName())
+                                .as("%s must be tagged with a topic", file.getFileName())
                                 .isTrue();
                     }
                 });

@@ -187,7 +187,7 @@ final class VmHistoryChecker implements AutoCloseable {
                 earlierBootReplies.stream()
                         .filter(reply -> reply.sentNanos > firstReply.receivedNanos)
                         .map(reply ->
-                                "%s answered %d ms after %s had"
+                                "%s answered %d ms after the newer boot's first reply, %s"
                                         .formatted(
                                                 reply,
                                                 (reply.sentNanos - firstReply.receivedNanos)

@@ -61,7 +61,7 @@ class WindowsHardwareTest {
             tpm().sealNewSecret();
             failOverByPowerCut();
             assertThat(guest.bootId().equals(bootId))
-                    .as("same boot at level %s", level)
+                    .as("the guest survived without a reboot at level %s", level)
                     .isEqualTo(level.equals("system"));
             tpm().assertSecretsReadable();
         }

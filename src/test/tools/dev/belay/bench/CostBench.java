@@ -19,10 +19,10 @@ import picocli.CommandLine.Spec;
         name = "cost",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure the overhead of level SYSTEM for clients, in a lab of two servers and a witness.",
+            "Measure how much lockstep slows down a VM's clients, in a lab of two servers and a witness.",
             "Compares the same VM in lockstep and at level RESTART, at several checkpoint intervals,",
             "with both identical and diverging replies from the primary and secondary.",
-            "Ends with bare QEMU, without and with COLO, as the baseline.",
+            "As a baseline, also measures QEMU without Belay, with COLO off and on.",
             "Takes about five minutes. Run it on an idle machine."
         })
 final class CostBench implements Callable<Integer> {

@@ -22,8 +22,8 @@ import picocli.CommandLine.Spec;
         name = "disk",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure Belay's disk paths beside plain QEMU, the time back to PROTECTED after a power cut, the first mirror of a disk with many holes, and the node's heap during 50 resyncs.",
-            "Takes about ten minutes, and twice the largest --gib of free space. Run it on an idle machine."
+            "Measure disk I/O compared with plain QEMU, the time until a VM is protected again after a power cut, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
+            "Takes about ten minutes. Needs twice as much free disk space as the largest --gib value. Run it on an idle machine."
         })
 final class DiskBench implements Callable<Integer> {
     private static final int MAX_GIB = 50;
@@ -32,7 +32,7 @@ final class DiskBench implements Callable<Integer> {
             names = "--runs",
             paramLabel = "N",
             defaultValue = "3",
-            description = "Interleaved rounds per I/O measurement (default: ${DEFAULT-VALUE}).")
+            description = "Number of times to run each I/O measurement (default: ${DEFAULT-VALUE}).")
     private int runs;
 
     @Option(
@@ -47,7 +47,7 @@ final class DiskBench implements Callable<Integer> {
             paramLabel = "N",
             split = ",",
             defaultValue = "2,20",
-            description = "Amounts of data for the power cuts (default: ${DEFAULT-VALUE}).")
+            description = "GiB of data on the VM's disk in each power-cut test (default: ${DEFAULT-VALUE}).")
     private List<Integer> sizesGib = List.of();
 
     @Option(

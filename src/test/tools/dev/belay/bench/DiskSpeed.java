@@ -226,7 +226,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                                                                 cell.cpuMicros())))
                                         .toList())
                         .toList();
-        return "IOPS of plain QEMU, or the ratio to it / CPU time per request over all processes, in microseconds\n"
+        return "IOPS (absolute for plain QEMU, otherwise relative to plain QEMU) / CPU time per request over all processes, in microseconds\n"
                 + ColumnFormatter.formatTable(2, header, lines)
                 + "\n"
                 + String.join("\n", notes);

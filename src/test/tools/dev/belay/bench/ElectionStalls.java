@@ -130,7 +130,7 @@ public final class ElectionStalls {
                                 Duration.ofMillis(minTimeoutMillis),
                                 Duration.ofMillis(maxTimeoutMillis))
                         .stalls();
-        System.out.println("loss    renewal ms  write ms  bare fsync ms  longest wait ms");
+        System.out.println("fault   renewal ms  write ms  host fsync ms  longest wait ms");
         for (var stall : stalls) {
             System.out.printf(
                     Locale.ROOT,

@@ -84,7 +84,7 @@ final class FailoverBench implements Callable<Integer> {
             names = "--minutes",
             paramLabel = "N",
             defaultValue = "10",
-            description = "Duration of the CPU load test (default: ${DEFAULT-VALUE}).")
+            description = "Duration of the 'load' benchmark (default: ${DEFAULT-VALUE}).")
     private int loadMinutes;
 
     @Option(

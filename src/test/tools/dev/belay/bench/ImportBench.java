@@ -32,15 +32,15 @@ import picocli.CommandLine.Option;
 final class ImportBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofHours(1);
 
-    @Option(names = "--gib", description = "Size of the disk, which is full of data. Default: 10")
+    @Option(names = "--gib", description = "Size of the test disk in GiB. It is filled with random data. Default: 10")
     private int gib = 10;
 
-    @Option(names = "--runs", description = "Default: 3")
+    @Option(names = "--runs", description = "Number of runs. Default: 3")
     private int runs = 3;
 
     @Option(
             names = "--snapshot",
-            description = "Instead, compare a VMware disk that has a snapshot with its base alone")
+            description = "Instead, compare the import of a VMware disk with and without a snapshot")
     private boolean comparesSnapshot;
 
     @Override

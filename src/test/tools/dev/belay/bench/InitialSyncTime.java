@@ -59,7 +59,7 @@ record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double spa
         double seconds = (System.nanoTime() - startNanos) / 1e9;
 
         if (Files.mismatch(vms.diskFile(primaryServer, vm), vms.diskFile(mirrorServer, vm)) >= 0) {
-            throw new LabException("the mirror of %s differs".formatted(vm));
+            throw new LabException("the two disk copies of %s differ".formatted(vm));
         }
         lab.delete("/api/v1/vms/%s?force=true".formatted(vm));
         LockstepTestbed.await("the VM to be deleted", () -> lab.get("/api/v1/vms/" + vm).isEmpty());

@@ -119,7 +119,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         var server = testbed.vmJson().path(role).asText();
         testbed.lab().cutPower(server);
         LockstepTestbed.await(
-                "the VM to run alone",
+                "the VM to run without a mirror",
                 () -> {
                     var vm = testbed.vmJson();
                     return vm.path("state").asText().equals("Running")

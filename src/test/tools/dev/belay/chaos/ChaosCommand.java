@@ -77,7 +77,7 @@ public final class ChaosCommand implements Callable<Integer> {
     @Option(
             names = "--libvirt",
             description =
-                    "Lab only: give the servers libvirt, and add a VM that is adopted from it.")
+                    "Lab only: run libvirt on the servers, and add a libvirt VM that Belay adopts.")
     private boolean withLibvirt;
 
     @Option(
@@ -99,7 +99,7 @@ public final class ChaosCommand implements Callable<Integer> {
             names = "--only",
             paramLabel = "<fault>",
             split = ",",
-            description = "Inject only these faults, named as in the history, such as power,join.")
+            description = "Inject only these faults, such as power,join. The names are those in a run's history file.")
     private List<String> selectedFaults = List.of();
 
     @Option(

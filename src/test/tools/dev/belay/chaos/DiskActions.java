@@ -97,7 +97,7 @@ final class DiskActions {
     private void postAndAwait(String vmPath) {
         var lastLine = send("POST", vmPath, "").lines().reduce("", (_, line) -> line);
         if (!lastLine.contains("\"done\":true")) {
-            throw new LabException("it ended with " + lastLine);
+            throw new LabException("the operation did not complete; its last progress line was: " + lastLine);
         }
     }
 

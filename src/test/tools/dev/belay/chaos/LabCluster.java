@@ -133,7 +133,7 @@ final class LabCluster implements TargetCluster {
                     layout,
                     progress);
         }
-        progress.report("installing the last release alongside this build");
+        progress.report("installing the previous release alongside this build");
         var installations = Installations.install(options.nodeNames());
         try {
             return start(

@@ -308,7 +308,7 @@ public final class ExploreCommand implements Callable<Integer> {
                                 level,
                                 (mirrored ? " with mirrored disks" : "")
                                         + (withMaintenance ? " with maintenance" : "")
-                                        + (withOperatorChanges ? " with an operator" : ""),
+                                        + (withOperatorChanges ? " with operator changes" : ""),
                                 seed,
                                 runCount,
                                 stepsTaken,

@@ -90,7 +90,7 @@ final class Invariants {
                 && world.diskCopies.isStale(
                         world.config.serverIndex(mirror.get().server()), vmIndex)) {
             throw new InvariantViolationException(
-                    "%s and its copy on %s: that lacks an acknowledged write"
+                    "%s is mirrored, but its copy on %s lacks an acknowledged write"
                             .formatted(world.config.vms().get(vmIndex), mirror.get().server()));
         }
     }
@@ -102,7 +102,7 @@ final class Invariants {
     private static void checkCopyIsComplete(World world, int serverIndex, int vmIndex) {
         if (world.diskCopies.isIncomplete(serverIndex, vmIndex)) {
             throw new InvariantViolationException(
-                    "the disk of %s on %s counts as one of the newest and is marked as half a copy"
+                    "the disk of %s on %s is listed as up to date but is incomplete"
                             .formatted(
                                     world.config.vms().get(vmIndex),
                                     world.servers[serverIndex].name()));
@@ -137,7 +137,7 @@ final class Invariants {
                 && !inLockstepWithCurrent
                 && !qemu.replicaId().epoch().isAfter(JournalModel.epoch(state))) {
             throw new InvariantViolationException(
-                    "%s is heard although %s has the right"
+                    "%s is heard although %s has the right to run"
                             .formatted(qemu.replicaId(), currentReplicaId.get()));
         }
     }
@@ -145,7 +145,7 @@ final class Invariants {
     private static void checkNotSuperseded(ReplicaId replicaId, Epoch latestEpoch) {
         if (latestEpoch.isAfter(replicaId.epoch())) {
             throw new InvariantViolationException(
-                    "%s is active, but %s was granted without a proof of its end"
+                    "%s is active, but %s was granted without a proof that this replica had terminated"
                             .formatted(replicaId, latestEpoch));
         }
     }

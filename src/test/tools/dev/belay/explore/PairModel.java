@@ -220,9 +220,9 @@ final class PairModel {
             repurposeMirror(existingQemu, work);
             report(new ReplicaInput.SecondaryPrepared(replicaId, work.primary(), address));
         } else if (outcome == 1 || leaseExpiry <= localServer.clock(world)) {
-            report(new ReplicaInput.StartFailed(replicaId, "it could not", true, true));
+            report(new ReplicaInput.StartFailed(replicaId, "simulated failure", true, true));
         } else if (localServer.hypervisor.hasNewerEpoch(replicaId)) {
-            report(new ReplicaInput.StartFailed(replicaId, "it comes too late", true, false));
+            report(new ReplicaInput.StartFailed(replicaId, "a replica with a newer epoch exists", true, false));
         } else {
             localServer.hypervisor.killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
             if (world.config.hasPairs()
@@ -230,7 +230,7 @@ final class PairModel {
                             localServer.index,
                             world.config.vmIndex(replicaId.vm()),
                             replicaId.epoch())) {
-                report(new ReplicaInput.StartFailed(replicaId, "its disks were whole", true, true));
+                report(new ReplicaInput.StartFailed(replicaId, "the disks are already synced", true, true));
                 return;
             }
             var role = PendingWork.initialTargetRole(work.purpose(), work.primary());
@@ -286,7 +286,7 @@ final class PairModel {
                         ? new ReplicaInput.SyncCompleted(
                                 work.replicaId(), work.secondary(), List.of())
                         : new ReplicaInput.SyncFailed(
-                                work.replicaId(), work.secondary(), "it broke off", true));
+                                work.replicaId(), work.secondary(), "the sync was interrupted", true));
     }
 
     /**
@@ -445,7 +445,7 @@ final class PairModel {
         }
         report(
                 new ReplicaInput.SyncFailed(
-                        work.replicaId(), work.secondary(), "it broke off", rolledBack));
+                        work.replicaId(), work.secondary(), "the sync was interrupted", rolledBack));
     }
 
     /** Switches the guest from the local disk to its mirror. */
@@ -467,7 +467,7 @@ final class PairModel {
                 isBorrowingDisks
                         ? new ReplicaInput.DisksBorrowed(work.replicaId(), work.mirror())
                         : new ReplicaInput.DiskBorrowingFailed(
-                                work.replicaId(), work.mirror(), "it could not"));
+                                work.replicaId(), work.mirror(), "simulated failure"));
     }
 
     private void borrowMirrorDisks(QemuModel qemu) {
@@ -521,7 +521,7 @@ final class PairModel {
                 || (qemu.role() instanceof QemuRole.MigrationReceived
                         && world.isDiskLockedElsewhere(localServer, replicaId.vm()))) {
             localServer.pendingWork.remove(work);
-            report(new ReplicaInput.GoSoloFailed(replicaId, work.loser(), "it could not"));
+            report(new ReplicaInput.GoSoloFailed(replicaId, work.loser(), "simulated failure"));
             return;
         }
         advanceGoSolo(work, qemu.extendedByLeaseGrant(leaseExpiry));
@@ -541,7 +541,7 @@ final class PairModel {
             completeGoSolo(work);
             return;
         }
-        checkNoAcknowledgedWriteLost(work.replicaId(), "goes on alone");
+        checkNoAcknowledgedWriteLost(work.replicaId(), "goes solo");
         if (qemu.role().isLockstepSecondary()) {
             world.diskCopies.takeOver(localServer.index, vmIndex);
             updateQemu(
@@ -620,7 +620,7 @@ final class PairModel {
         }
         report(
                 new ReplicaInput.ProblemDetected(
-                        replicaId, new VmInput.PeerLost(replicaId, peer, "it is gone")));
+                        replicaId, new VmInput.PeerLost(replicaId, peer, "the peer is unreachable")));
     }
 
     private void updateQemu(QemuModel qemu) {

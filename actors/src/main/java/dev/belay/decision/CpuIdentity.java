@@ -159,7 +159,7 @@ public record CpuIdentity(
         if (List.of("host", "max").contains(vmCpuModel)
                 && !hostFeatureHash.equals(other.hostFeatureHash)) {
             return Optional.of(
-                    "has other CPU features than %s, and cpu: %s requires identical CPUs (use cpu: auto)"
+                    "has different CPU features than %s, and cpu: %s requires identical CPUs (use cpu: auto)"
                             .formatted(otherServer, vmCpuModel));
         }
         return new CpuIdentity(vmCpuModel, vendor, List.of(), tscKhz)

@@ -224,7 +224,7 @@ public final class LoadHistory {
                                 "disk-space/" + server,
                                 Concern.Kind.COMPONENT,
                                 "%s is running out of disk space".formatted(server),
-                                "Less than %d%% of its disk directory is free. VMs pause or move when it is full."
+                                "Less than %d%% of its disk directory is free. When the directory is full, VMs pause or migrate."
                                         .formatted(LOW_SPACE_PERCENT),
                                 "Remove old snapshots, images or orphaned disks (belay vm disks), or add storage."));
     }

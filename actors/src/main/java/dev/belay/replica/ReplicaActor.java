@@ -277,7 +277,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                                 loser,
                                                 logAndDescribeFailure(
                                                         replicaId,
-                                                        "detached from its partner",
+                                                        "detached from its peer",
                                                         failure))
                                         : new ReplicaInput.WentSolo(replicaId, loser, timings));
     }

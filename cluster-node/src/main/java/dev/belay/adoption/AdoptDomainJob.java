@@ -149,7 +149,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             var fileSystemType = Files.getFileStore(file).type();
             if (Set.of("ext4", "xfs", "btrfs", "zfs").contains(fileSystemType)) {
                 context.warn(
-                        "%s is on a local file system (%s). Unless the other servers mount this very file, a failover would boot other data; use --mirror then."
+                        "%s is on a local file system (%s). Use --mirror unless the other servers mount the same file, or a failover would boot from different data."
                                 .formatted(file, fileSystemType));
             }
         }

@@ -58,7 +58,7 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
         }
         if (!candidates.isEmpty()) {
             context.warn(
-                    "The VM gets the data in its libvirt files, not %s. See: belay vm disks"
+                    "The VM will use the data in its libvirt files, not %s. See: belay vm disks"
                             .formatted(describe(candidates)));
         }
         return Optional.empty();
@@ -81,7 +81,7 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
         var selectedDisks = matches.getFirst();
         if (context.hasVm(selectedDisks.vm())) {
             throw LibvirtJobContext.refusal(
-                    "The disks are kept under the name '%s', which another VM has now. Delete that VM first; its own disks are kept."
+                    "The disks are kept under the name '%s', which another VM now uses. Delete that VM first; its own disks are kept."
                             .formatted(selectedDisks.vm()));
         }
         return selectedDisks;

@@ -78,7 +78,7 @@ record DiskTransfer(LibvirtJobContext context) {
                     file
                             + " does not exist. "
                             + (disk.isFirmwareStorage()
-                                    ? "Start the VM once in libvirt, which creates it, and shut it down."
+                                    ? "To create the file, start the VM once in libvirt and shut it down."
                                     : "Mount its storage, or remove the disk."));
         }
         if (disk.isFirmwareStorage()) {

@@ -64,7 +64,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                 if (finalState instanceof VmState.Absent absent
                         && absent.lastEpoch().isAfter(vm.epoch())) {
                     throw LibvirtJobContext.refusal(
-                            "The VM ran again at the last moment; belay vm disks lists its newest data.");
+                            "The VM ran again while it was being released; belay vm disks lists its newest data.");
                 }
                 context.awaitAdoptionState(uuid, false);
                 domain.releaseToLibvirt(xml);

@@ -69,7 +69,7 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
 
     HypervisorException diskMismatchError() {
         return LibvirtJobContext.refusal(
-                "The VM's disks differ from %s. Define it from its UUID.removed.xml in /var/lib/libvirt/belay, and omit --mirror."
+                "The VM's disks differ from %s. Define the VM in libvirt from its UUID.removed.xml in /var/lib/libvirt/belay, and omit --mirror."
                         .formatted(description()));
     }
 

@@ -48,7 +48,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
                     SUBJECT,
                     "VMs run unconfined, as root: %s.".formatted(problem.get()),
                     problem.get().contains("missing capabilities")
-                            ? "Recreate the container with --cap-add for each of them, or add them to the service."
+                            ? "Recreate the container with --cap-add for each missing capability, or grant the capabilities to the systemd service."
                             : "Confinement needs Linux 5.13 or later with Landlock, and a QEMU that every user can run. See security.md in the manual.");
         }
         return unconfinedVms.isEmpty()

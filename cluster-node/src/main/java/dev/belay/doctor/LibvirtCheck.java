@@ -44,7 +44,7 @@ record LibvirtCheck(String server) implements Check {
                             subject(),
                             new LibvirtHook(virsh).file()
                                     + " is missing or altered, so an adopted VM could be started twice.",
-                            "Start the node, which reinstalls it."));
+                            "Start the node, which reinstalls this hook."));
         }
         for (var claim : claims) {
             TrialStart.lastFailure(claim.uuid())

@@ -70,7 +70,7 @@ final class ForeignVmBuilder {
 
     static ImportException unsupportedArchitectureError(String architecture) {
         return new ImportException(
-                "The VM is for %s, but Belay runs only x86 guests."
+                "The VM's architecture is %s, but Belay runs only x86 guests."
                         .formatted(DescriptionValues.quote(architecture)),
                 "Install an x86-64 system in a new VM, and copy the data to it.");
     }
@@ -83,7 +83,7 @@ final class ForeignVmBuilder {
 
     static ImportException unsupportedContainerError() {
         return new ImportException(
-                "The description is that of a container, which has no kernel to boot.",
+                "The file describes a container, which has no kernel to boot.",
                 "Create a VM with belay vm create, and copy the container's data to it.");
     }
 
@@ -91,7 +91,7 @@ final class ForeignVmBuilder {
     static void checkSectorSize(String diskLabel, String sectorBytes) {
         if (!sectorBytes.isEmpty() && !sectorBytes.equals("512")) {
             throw new ImportException(
-                    "%s has logical sectors of %s bytes, but Belay's disks have 512."
+                    "%s has logical sectors of %s bytes, but Belay supports only 512-byte sectors."
                             .formatted(diskLabel, DescriptionValues.toDisplayText(sectorBytes, 20)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }
@@ -136,7 +136,7 @@ final class ForeignVmBuilder {
         firmware(uefi, uefi && !auto && DescriptionValues.parseFlag(secureBoot, "secureboot"));
         warnIf(
                 uefi && auto,
-                "Secure Boot depends on the source's pool, and is turned off. To turn it on, set firmware: uefi-secure.");
+                "The VM took its Secure Boot setting from its XenServer pool, so it is imported with Secure Boot off. To turn it on, set firmware: uefi-secure.");
     }
 
     void warnAboutUnknownBootDevices(Collection<String> devices, Predicate<String> exists) {

@@ -7,7 +7,7 @@ final class ImportWarnings {
     static final String SNAPSHOTS =
             "Snapshots are not imported, only the current state of each disk.";
     static final String SAVED_MEMORY =
-            "Saved memory is not imported, so a suspended guest boots as after a power failure. To avoid that, shut it down at the source first.";
+            "Saved memory is not imported, so a suspended guest boots as it would after a power failure. To avoid that, shut it down at the source first.";
     static final String SHARED_DIRECTORY =
             "Directories that the host shares with the guest are not imported.";
 
@@ -42,7 +42,7 @@ final class ImportWarnings {
     }
 
     static String possibleVlan(String network) {
-        return "The description does not say whether network %s uses a VLAN. If it does, specify --network SOURCE=BRIDGE:VLAN."
+        return "The source VM's description does not say whether network %s uses a VLAN. If it does, specify --network SOURCE=BRIDGE:VLAN."
                 .formatted(quote(network));
     }
 

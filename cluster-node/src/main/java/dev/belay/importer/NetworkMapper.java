@@ -73,7 +73,7 @@ final class NetworkMapper {
                         .toList();
         if (!unknownSources.isEmpty()) {
             throw new ImportException(
-                    "--network names %s, but no NIC of the source is connected to that."
+                    "--network names %s, but no NIC of the source is connected to such a network."
                             .formatted(quoteList(unknownSources)),
                     networks.isEmpty()
                             ? "Omit --network, because the source has no NICs."

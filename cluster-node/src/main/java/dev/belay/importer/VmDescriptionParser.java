@@ -33,7 +33,7 @@ public final class VmDescriptionParser {
             throw new ImportException(
                     "The file is larger than %d MiB, so it is not a VM description."
                             .formatted(MAX_BYTES / DescriptionValues.MIB),
-                    "Specify the VM's description, or export fewer VMs at a time. For a disk alone, use belay image add.");
+                    "Specify the VM's description, or export fewer VMs at a time. To import only a disk, use belay image add.");
         }
         if (VmcxParser.isVmcx(content)) {
             return List.of(HyperVReader.read(VmcxParser.parse(content)));

@@ -57,7 +57,7 @@ final class AcceleratorSelector {
     private Optional<String> testKvm(QemuBuild build) {
         var check = KvmCheck.of(settings.qemuBinary());
         if (check.isEmpty()) {
-            log.info("KVM is used untested, because the test guest is not installed");
+            log.info("Using KVM without testing it, because the test guest is not installed");
             return Optional.empty();
         }
         try {

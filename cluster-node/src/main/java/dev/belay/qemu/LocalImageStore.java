@@ -307,7 +307,7 @@ final class LocalImageStore implements ImageJobs {
                     Files.move(
                             file, Path.of(file + DAMAGED_SUFFIX), StandardCopyOption.ATOMIC_MOVE);
             log.warn(
-                    "{} has {} bytes instead of {}: fetching the image again",
+                    "The size of {} is {} bytes instead of {}: fetching the image again",
                     damagedFile,
                     bytes,
                     image.bytes());

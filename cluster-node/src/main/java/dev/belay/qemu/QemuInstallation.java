@@ -176,7 +176,7 @@ public final class QemuInstallation {
         var usedAccelerator = qmp.run("query-accelerators").path("enabled").asText();
         if (!usedAccelerator.equals(guestCpu().accelerator())) {
             throw new HypervisorException(
-                    "%s is running with accelerator %s on %s, which now uses %s, so the two instances would not match. Stop and start the VM."
+                    "%s is running with accelerator %s on %s, which now uses %s, so a second instance of the VM would not match. Stop and start the VM."
                             .formatted(
                                     replicaId.vm(),
                                     usedAccelerator,

@@ -191,7 +191,7 @@ final class QemuReplicas implements Replicas {
                             } catch (IOException | RuntimeException e) {
                                 replica.setResizeFailure(
                                         Optional.of(
-                                                "A disk could not be resized, and has no mirror until the resize succeeds. Belay retries, and a restart also resizes it. Cause: "
+                                                "A disk could not be resized, and has no mirror until the resize succeeds. Belay retries, and restarting the VM also resizes the disk. Cause: "
                                                         + e.getMessage()));
                                 throw e;
                             }

@@ -101,7 +101,7 @@ final class ReplicaReattacher {
                     .map(DiscoveredWatchdogs::incarnation)
                     .distinct()
                     .forEach(reapplyLease);
-            log.info("instances to reattach: {}", discoveredWatchdogs.size());
+            log.info("replicas to reattach: {}", discoveredWatchdogs.size());
             return reattachAll(allReplicaFiles);
         } finally {
             discoveredWatchdogs = List.of();
@@ -259,7 +259,7 @@ final class ReplicaReattacher {
                             () -> syncManager.rollBackIfCurrent(member));
         } catch (IOException | RuntimeException e) {
             log.error(
-                    "{}: could not roll back an interrupted sync; will retry when ordered to run standalone",
+                    "{}: could not roll back an interrupted sync; will retry on the next command to run standalone",
                     member.replica().replicaId(),
                     e);
         }

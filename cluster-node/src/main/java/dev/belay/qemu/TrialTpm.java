@@ -81,7 +81,7 @@ public final class TrialTpm implements Closeable {
             tpm.start(command, socket);
             if (!tryInitializeTpm(socket)) {
                 throw new HypervisorException(
-                        "%s cannot load the TPM state in %s: %s. If swtpm 0.10 or later wrote it, add its <profile> to the TPM's <backend> with virsh edit. Otherwise suspend BitLocker or similar, and replace the TPM."
+                        "%s cannot load the TPM state in %s: %s. If swtpm 0.10 or later wrote that state, add its <profile> to the TPM's <backend> with virsh edit. Otherwise suspend BitLocker or similar, and replace the TPM."
                                 .formatted(command.getFirst(), stateFile, tpm.firstLogLine()),
                         false);
             }

@@ -30,7 +30,7 @@ public final class InitCommand implements Callable<Integer> {
     @Option(
             names = "--encrypted",
             description =
-                    "Encrypt cluster traffic, and fail if that is not possible. By default, traffic is encrypted if the kernel supports WireGuard and the address is IPv4")
+                    "Encrypt cluster traffic, and fail if that is not possible. By default, traffic is encrypted if the kernel supports WireGuard and this machine's cluster address is IPv4")
     private boolean requireEncryption;
 
     @Option(

@@ -95,7 +95,7 @@ final class SshKeys {
                     var keyFields = decodeFields(key.group(2));
                     if (!FIELD_COUNT_BY_TYPE.containsKey(type)) {
                         return Optional.of(
-                                "current OpenSSH does not accept this type in authorized_keys. Create a key with ssh-keygen -t ed25519");
+                                "current OpenSSH does not accept this key type in authorized_keys. Create a key with ssh-keygen -t ed25519");
                     }
                     if (keyFields.size() != FIELD_COUNT_BY_TYPE.get(type)
                             || !keyFields.getFirst().equals(type)) {

@@ -81,7 +81,7 @@ final class UserData {
         }
         if (!firstLine.startsWith("#cloud-config")) {
             return Optional.of(
-                    "cloud-init ignores it. Its first line must be exactly #cloud-config, or #! for a script; put comments below");
+                    "cloud-init ignores it. Its first line must be exactly #cloud-config, or #! for a script; put comments below that line");
         }
         return findYamlProblem(
                 text,

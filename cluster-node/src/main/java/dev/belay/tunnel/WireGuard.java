@@ -14,7 +14,7 @@ public record WireGuard(Implementation implementation, String reason) {
     private static final String NO_WG_COMMAND = "the wg command is missing";
     private static final String NO_PERMISSION = "creating a network device is not permitted";
     private static final String NO_TUN_DEVICE =
-            "the kernel does not support WireGuard, and wireguard-go has no /dev/net/tun";
+            "the kernel does not support WireGuard, and wireguard-go needs /dev/net/tun, which is missing";
 
     private static final Pattern UNAVAILABLE_ERROR =
             Pattern.compile("(?i)No such file|Unknown device type|not supported|not permitted");

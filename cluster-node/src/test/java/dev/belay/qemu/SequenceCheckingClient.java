@@ -70,7 +70,7 @@ final class SequenceCheckingClient implements AutoCloseable {
                 Thread.sleep(REQUEST_INTERVAL_MILLIS);
             }
         } catch (IOException | InterruptedException | NumberFormatException e) {
-            failure = "after " + replyCount + " answers: " + e;
+            failure = "after " + replyCount + " replies: " + e;
         }
     }
 

@@ -194,7 +194,7 @@ final class FaultCommands {
                 paramLabel = "TIME",
                 defaultValue = "1s",
                 converter = LabConverters.DurationConverter.class,
-                description = "Length of each down and up period (default: ${DEFAULT-VALUE}).")
+                description = "How long the link stays down or up each time (default: ${DEFAULT-VALUE}).")
         private Duration interval = Duration.ofSeconds(1);
 
         @Option(

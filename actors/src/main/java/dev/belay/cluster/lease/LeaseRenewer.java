@@ -171,7 +171,7 @@ public final class LeaseRenewer implements AutoCloseable {
         try {
             timer.execute(this::renew);
         } catch (RejectedExecutionException e) {
-            LOG.debug("lease keeper already closed", e);
+            LOG.debug("lease renewer already closed", e);
         }
         return grant;
     }
@@ -261,7 +261,7 @@ public final class LeaseRenewer implements AutoCloseable {
                     SUSPECT_RETRY_DELAY.toMillis(),
                     TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
-            LOG.debug("lease keeper already closed", e);
+            LOG.debug("lease renewer already closed", e);
         }
     }
 

@@ -76,7 +76,7 @@ public final class LivenessPort implements AutoCloseable {
     static final String SHUTTING_DOWN_REPLY = SHUTDOWN_STATUS_REQUEST + " YES";
     private static final String USAGE_REPLY =
             PROTOCOL
-                    + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or, of a server, 'qemus'";
+                    + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or 'qemus' (servers only)";
 
     /**
      * The liveness ports on each node's cluster address.
@@ -359,10 +359,10 @@ public final class LivenessPort implements AutoCloseable {
                             .get(QUORUM_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             return "%s lease %s %s".formatted(PROTOCOL, tokens[2], verdict);
         } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
-            return PROTOCOL + " refused no quorum answered, or not a server";
+            return PROTOCOL + " refused no quorum, or invalid server name or incarnation";
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return PROTOCOL + " refused this node ends";
+            return PROTOCOL + " refused this node is stopping";
         }
     }
 

@@ -204,7 +204,7 @@ public final class AccessStateMachine {
         return accountCount >= MAX_ACCOUNTS_PER_KIND
                 ? Optional.of(
                         conflict(
-                                "The limit of %d has been reached. Remove unused ones first"
+                                "The limit of %d has been reached. Remove unused accounts of this kind (users or tokens) first"
                                         .formatted(MAX_ACCOUNTS_PER_KIND)))
                 : Optional.empty();
     }

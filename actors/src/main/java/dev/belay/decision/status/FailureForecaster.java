@@ -278,7 +278,7 @@ public final class FailureForecaster {
                                 .filter(server ->
                                         simulatedView.antiAffinityConflicts(spec, server) > 0)
                                 .isPresent()
-                        ? " It shares that server with a VM that it should stay apart from, until you run belay spread."
+                        ? " Until you run belay spread, it shares that server with a VM that it should stay apart from."
                         : "");
     }
 

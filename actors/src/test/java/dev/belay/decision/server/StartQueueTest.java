@@ -91,7 +91,7 @@ class StartQueueTest {
 
         assertThat(enqueue(startCommand("high", 100))).containsExactly("high");
         assertThat(enqueue(startCommand("highest", 200)))
-                .as("even higher priorities get at most twice the normal number of slots")
+                .as("even the highest priority cannot exceed twice the concurrency limit")
                 .isEmpty();
         assertThat(finish(startCommand("low", 1))).containsExactly("highest");
     }

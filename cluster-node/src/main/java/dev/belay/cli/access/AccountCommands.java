@@ -97,7 +97,7 @@ public final class AccountCommands {
         @Command(
                 description = {
                     "Change your own password, and end your other sessions.",
-                    "Without a terminal, it reads the current and the new password from stdin, one per line."
+                    "Without a terminal, this command reads the current and the new password from stdin, one per line."
                 })
         int passwd() {
             return connection.run(session -> {

@@ -24,7 +24,7 @@ public final class ArmCommands {
     @Command(
             name = "disarm",
             description =
-                    "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.")
+                    "Suspend automatic failover. For the given duration, no server is fenced and no VM is restarted on another server.")
     public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
         @Spec private CommandSpec commandSpec;

@@ -52,7 +52,7 @@ public final class ConnectionOptions {
             names = "--lab",
             paramLabel = "<lab>",
             scope = ScopeType.INHERIT,
-            description = "Use the first node of this lab that responds")
+            description = "Connect to this lab, using the first node that responds")
     private Optional<String> lab = Optional.empty();
 
     /** An alias of --lab, unless the command calls {@link #consumeNameOption}. */

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
  */
 public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, PrintWriter err) {
     private static final String STALE_DATA_WARNING =
-            "NOT CURRENT: showing the last known state, because the queried node has lost quorum or its disk is stalled. If belay server list shows that most nodes are reachable, run this command on one of them.";
+            "NOT CURRENT: showing the last known state, because the node you are connected to has lost quorum or its disk is stalled. If belay server list shows that most nodes are reachable, run this command on one of them.";
 
     /** Prints the raw response if {@code --json} was given. Otherwise runs {@code textPrinter}. */
     public void print(ApiClient.Response response, Runnable textPrinter) {

@@ -46,7 +46,7 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
             names = "--every",
             paramLabel = "month|never",
             description = {
-                "month: drill each server once a month, each on a different day, unless a VM would stay down.",
+                "month: run a drill on each server once a month, each on a different day, unless a VM would stay down.",
                 "never: remove the schedule"
             })
     private String frequency = "";

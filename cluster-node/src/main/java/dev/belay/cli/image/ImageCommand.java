@@ -39,7 +39,7 @@ public final class ImageCommand extends ApiCommand {
             @Parameters(
                             paramLabel = "<file>",
                             description =
-                                    "Path of the file on the queried server, or an HTTP or HTTPS URL for that server to download")
+                                    "Path of the file on the server that this command connects to, or an HTTP or HTTPS URL for that server to download")
                     String source,
             @Option(
                             names = "--upload",

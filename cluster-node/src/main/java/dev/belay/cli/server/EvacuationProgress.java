@@ -212,7 +212,7 @@ public record EvacuationProgress(
 
     private CliException incompleteEvacuationError(String summary, Map<String, String> statusByVm) {
         var statuses = new StringJoiner("; ");
-        statuses.setEmptyValue("the queried node does not show the evacuation yet");
+        statuses.setEmptyValue("the node that answered this command has not seen the maintenance request yet");
         statusByVm.forEach((vm, status) -> statuses.add(vm + ": " + status));
         return new CliException(
                 "%s: %s.".formatted(summary, statuses),

@@ -134,7 +134,7 @@ public final class ServerCommand extends ApiCommand {
                 .filter(node -> node.path("clockAheadSeconds").isNumber())
                 .map(node -> {
                     long aheadSeconds = node.path("clockAheadSeconds").asLong();
-                    return "CLOCKS DIFFER: the clock on %s is %d s %s the queried node. Synchronize the clocks with NTP"
+                    return "CLOCKS DIFFER: the clock on %s is %d s %s the clock on the node you are connected to. Synchronize the clocks with NTP"
                             .formatted(
                                     node.path("name").asText(),
                                     Math.abs(aheadSeconds),
@@ -162,7 +162,7 @@ public final class ServerCommand extends ApiCommand {
     @Command(
             description = {
                 "Permanently remove a node from the cluster. Its name cannot be reused.",
-                "Before you remove a server, evacuate it (belay server maintenance). A failed server must be fenced."
+                "Before you remove a server, evacuate it (belay server maintenance). A failed server must be fenced first."
             })
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return connection.run(session -> {
@@ -281,7 +281,7 @@ public final class ServerCommand extends ApiCommand {
 
     @Command(
             description = {
-                "Allow a node that lost its data directory to rejoin with an empty one.",
+                "Allow a node that lost its data to rejoin with an empty data directory.",
                 "The node does not count toward quorum until it has caught up, so all other nodes must be up."
             })
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {

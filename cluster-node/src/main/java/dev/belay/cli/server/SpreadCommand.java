@@ -13,7 +13,7 @@ import picocli.CommandLine.Option;
         name = "spread",
         description = {
             "Rebalance VMs, for example after a server is back.",
-            "Proposes live migrations that separate anti-affinity groups, follow placement.prefer and even out memory. After you confirm, it makes them one at a time, and waits until each VM is protected again."
+            "Proposes live migrations that separate anti-affinity groups, follow placement.prefer and even out memory use. After you confirm, it runs them one at a time, and waits until each VM is protected again."
         })
 public final class SpreadCommand extends ApiCommand implements Callable<Integer> {
     @Option(

@@ -75,7 +75,7 @@ public final class StatusCommands {
             name = "what-if",
             description = {
                 "Predict what would happen if a node failed now. Changes nothing.",
-                "The prediction shows what Belay would decide. Times are the longest measured so far."
+                "The prediction shows what Belay would decide. Recovery times are based on the slowest recent failovers."
             })
     public static final class WhatIfCommand extends ApiCommand implements Callable<Integer> {
 

@@ -102,7 +102,7 @@ final class SystemdNodeService implements NodeService {
         } catch (IOException e) {
             throw new CliException(
                     "Cannot restart the local node: systemctl was not found.",
-                    "Stop the node process manually. Its supervisor will restart it with the new version.");
+                    "Stop the node process manually. Its process supervisor will restart it with the new version.");
         }
     }
 }

@@ -55,7 +55,7 @@ public final class UpdateCommand implements Callable<Integer> {
             paramLabel = "<seconds>",
             converter = Durations.SecondsConverter.class,
             description =
-                    "Maximum time to wait for all VMs to be protected again. Default: 600, extended to cover syncs")
+                    "Maximum time to wait for all VMs to be protected again. Default: 600, not counting time spent syncing")
     private @Nullable Integer timeoutSeconds;
 
     @Option(

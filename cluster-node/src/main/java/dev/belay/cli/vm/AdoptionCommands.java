@@ -24,7 +24,7 @@ final class AdoptionCommands {
                     "belay vm adopt <domain> [--mirror] [--check] [--name <name>] [options]",
             description = {
                 "Protect a libvirt VM (KVM or Xen) in place.",
-                "Shut the VM down, and run this on its server as an admin. It keeps its hardware and stays visible in virt-manager, but only Belay can start it. Without --mirror, its disks must be on shared storage. See docs/libvirt.md."
+                "Shut the VM down, and run this on its server as an admin. The VM keeps its virtual hardware and stays visible in virt-manager, but only Belay can start it. Without --mirror, its disks must be on shared storage. See docs/libvirt.md."
             },
             footer =
                     "%n--name=<name> sets the VM's name in Belay. Default: its libvirt name in lower case.")
@@ -35,7 +35,7 @@ final class AdoptionCommands {
         @Option(
                 names = "--mirror",
                 description =
-                        "Copy the disks and replicate them to a second server, for level component")
+                        "Copy the disks and replicate them to a second server, for protection level 'component'")
         private boolean mirror;
 
         @ArgGroup private DiskSelection diskSelection = new DiskSelection();
@@ -86,7 +86,7 @@ final class AdoptionCommands {
             name = "release",
             description = {
                 "Give an adopted VM back to libvirt.",
-                "Stop the VM, and run this on the server that is to keep it. Mirrored disks are written to new files, and the other servers remove the VM's definition."
+                "Stop the VM, and run this on the server where the VM should stay. Mirrored disks are written to new files, and the other servers remove the VM's definition."
             })
     static final class Release extends VmSubcommand {
         @Parameters(paramLabel = "<name>", description = "VM name")

@@ -10,12 +10,12 @@ import picocli.CommandLine.Option;
 
 /** The options of {@code belay vm delete} for removing the VM's backup schedule and snapshots. */
 final class BackupCleanupOptions {
-    @Option(names = "--remove-schedule", description = "Also remove its backup schedule")
+    @Option(names = "--remove-schedule", description = "Also remove the VM's backup schedule")
     private boolean removeSchedule;
 
     @Option(
             names = "--remove-snapshots",
-            description = "Also remove its snapshots, permanently. Backups are kept")
+            description = "Also remove the VM's snapshots, permanently. Backups are kept")
     private boolean removeSnapshots;
 
     /** Returns the snapshots to remove. Call this before the VM is deleted. */

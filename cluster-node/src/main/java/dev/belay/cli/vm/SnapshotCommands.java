@@ -31,7 +31,7 @@ final class SnapshotCommands {
             name = "snapshot",
             description = {
                 "Take a snapshot of a VM's mirrored disks. The VM keeps running.",
-                "Memory is not included. The command returns once the point in time is fixed, and the snapshot is saved in the background."
+                "Memory is not included. The command returns as soon as the snapshot is taken. Its data is then saved in the background."
             })
     static final class TakeSnapshot extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
@@ -67,7 +67,7 @@ final class SnapshotCommands {
                     session.printSummary(
                             session.client().startTask(path),
                             () ->
-                                    "Snapshot %s of %s is taken, and is being saved. You can revert to it once that has finished: belay tasks"
+                                    "Snapshot %s of %s was taken and is being saved. You can revert to it once it is saved. To check the progress: belay tasks"
                                             .formatted(snapshot, vmName));
                 }
             });
@@ -90,7 +90,7 @@ final class SnapshotCommands {
 
         @Option(
                 names = "--deleted",
-                description = "Select the snapshots of deleted VMs, even if a new VM has the name")
+                description = "Select the snapshots of deleted VMs, even if a new VM has the same name")
         private boolean forDeletedVms;
 
         @Option(
@@ -147,7 +147,7 @@ final class SnapshotCommands {
                 throw new CliException(
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
                                 .formatted(matches.size(), snapshot),
-                        "Specify a folder from: belay vm backups %s --deleted"
+                        "Specify one of the directories listed by: belay vm backups %s --deleted"
                                 .formatted(vmName.orElseThrow()));
             }
             return matches.getFirst();
@@ -158,7 +158,7 @@ final class SnapshotCommands {
             name = "revert",
             description = {
                 "Revert a VM's mirrored disks to a snapshot or backup.",
-                "A running VM is powered off and started again. Its name, MAC addresses and settings stay. The replaced disks are kept until you remove them (see belay vm disks)."
+                "A running VM is powered off and started again. Its name, MAC addresses and settings do not change. The replaced disks are kept until you remove them (see belay vm disks)."
             })
     static final class Revert extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
@@ -235,7 +235,7 @@ final class SnapshotCommands {
                             snapshot,
                             disksToDetach.isEmpty()
                                     ? ""
-                                    : ", detaching the disks added since (" + disksToDetach + ")");
+                                    : ", detaching the disks that were added later (" + disksToDetach + ")");
         }
 
         private void undoRevert(Session session) throws InterruptedException {

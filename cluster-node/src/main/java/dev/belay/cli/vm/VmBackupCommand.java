@@ -63,7 +63,7 @@ final class VmBackupCommand extends VmSubcommand {
     @Option(
             names = "--full",
             description =
-                    "Save all data and begin a new chain. Default: save only what changed since the previous backup")
+                    "Save all data and begin a new chain of incremental backups. Default: save only what changed since the previous backup")
     private boolean full;
 
     @Option(
@@ -77,7 +77,7 @@ final class VmBackupCommand extends VmSubcommand {
             names = "--keep",
             paramLabel = "<number>",
             description =
-                    "Keep this many backups of the series; older ones are removed once this one is complete. Default: keep all")
+                    "Keep this many backups of the series; older ones are removed once the new backup is complete. Default: keep all")
     private Optional<Integer> keepCount = Optional.empty();
 
     @Option(

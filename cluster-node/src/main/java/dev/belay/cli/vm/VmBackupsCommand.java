@@ -26,7 +26,7 @@ final class VmBackupsCommand extends VmSubcommand {
     @Option(
             names = "--deleted",
             description =
-                    "List the backups and snapshots of deleted VMs, even if a new VM has the name")
+                    "List the backups and snapshots of deleted VMs, even if a new VM has the same name")
     private boolean forDeletedVms;
 
     @Override

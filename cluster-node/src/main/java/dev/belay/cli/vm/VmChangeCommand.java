@@ -74,7 +74,7 @@ final class VmChangeCommand extends VmSubcommand {
     @Option(
             names = "--description",
             paramLabel = "<text>",
-            description = "One line about the VM. '' removes it")
+            description = "One-line description of the VM. '' removes it")
     private Optional<String> description = Optional.empty();
 
     @Option(

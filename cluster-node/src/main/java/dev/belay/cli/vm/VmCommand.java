@@ -313,7 +313,7 @@ public final class VmCommand extends ApiCommand {
     @Command(
             description = {
                 "Change a VM's protection level without interrupting the guest or its connections.",
-                "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, frames that the guest tags itself are dropped, and so is IPv6 unless the NIC has ipv6: held, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
+                "restart, component: the VM restarts on another server if its server fails. With component, the VM also keeps running if a disk or uplink fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nLockstep compares only IPv4 traffic. It drops frames that the guest tags with a VLAN, and drops IPv6 unless the NIC has 'ipv6: held'. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive a second failover. When the guest opens a connection, the first data is delayed until the next checkpoint. If a failover occurs before then, the guest must reconnect."
             })
     int protect(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
@@ -336,7 +336,7 @@ public final class VmCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Switch a VM at level system over to its secondary and stop the old primary.")
+                    "Switch a lockstep VM over to its secondary and stop the old primary.")
     int switchover(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Mixin WaitOptions waitOptions) {
@@ -436,7 +436,7 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Delete a stopped VM. Its disks are kept.",
                 "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them.",
-                "An adopted VM is also removed from libvirt; 'belay vm release' keeps it there."
+                "An adopted VM is also removed from libvirt. To keep it in libvirt, use 'belay vm release' instead."
             })
     int delete(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
@@ -464,7 +464,7 @@ public final class VmCommand extends ApiCommand {
                                 mirroredVm.get().body().path("epoch").asLong() == 0
                                         ? "The VM never started, so any disks that were imported for it are removed."
                                         : mirroredVm.get().body().hasNonNull("adopted")
-                                                ? "The VM's mirrored disks were kept; their original files are outdated. To get it back, see 'Undo a deletion' in docs/libvirt.md."
+                                                ? "The VM's mirrored disks were kept; their original files are outdated. To get the VM back, see 'Undo a deletion' in docs/libvirt.md."
                                                 : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
                                                         .formatted(name));
             }

@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
         customSynopsis = "belay vm import <path> [--name <name>] [options]",
         description = {
             "Import a VM from Hyper-V, XenServer, XCP-ng, VMware, Proxmox, oVirt or libvirt.",
-            "Shut the source VM down first. Its files are never changed. The new VM is stopped and has level restart. Ctrl-C cancels the import and leaves nothing behind. For the export steps, see docs/migrate.md."
+            "Shut the source VM down first. Its files are never changed. The new VM is stopped, and its protection level is 'restart'. Ctrl-C cancels the import and leaves nothing behind. For the export steps, see docs/migrate.md."
         },
         footer =
                 "%n--name=<name> sets the VM's name, or a prefix if the source has several VMs. Default: the source's name.")
@@ -31,7 +31,7 @@ final class VmImportCommand extends VmSubcommand {
     @Parameters(
             paramLabel = "<path>",
             description =
-                    "On the queried server: a Hyper-V export directory, or an .xva, .ova, .ovf, .vmx, Proxmox .conf or libvirt .xml file")
+                    "A Hyper-V export directory, or an .xva, .ova, .ovf, .vmx, Proxmox .conf or libvirt .xml file. It must be on the server that this command connects to")
     private Path path;
 
     @Option(
@@ -48,14 +48,14 @@ final class VmImportCommand extends VmSubcommand {
     @Option(
             names = "--system",
             paramLabel = "<system>",
-            description = "linux or windows. Required if the source does not say")
+            description = "Guest operating system: linux or windows. Required if the source does not specify it")
     private Optional<String> guestOs = Optional.empty();
 
     @Option(
             names = "--network",
             paramLabel = "[SOURCE=]BRIDGE[:VLAN]",
             description =
-                    "Attach the NICs of a source network, or all other NICs, to a bridge. Repeatable. Default: the bridge of the same name")
+                    "Attach the NICs of network SOURCE to BRIDGE. Without SOURCE, this applies to all other NICs. Repeatable. Default: the bridge with the same name as the network")
     private List<String> networks = new ArrayList<>();
 
     @Option(

@@ -48,7 +48,7 @@ final class VmRestoreCommand extends VmSubcommand {
     @Option(
             names = "--keep-macs",
             description =
-                    "With --as: keep the MAC addresses and the UUID, for a guest that is bound to them")
+                    "With --as: keep the MAC addresses and the UUID, for a guest whose configuration depends on them")
     private boolean keepMacs;
 
     @Option(

@@ -138,7 +138,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
         if (!caller.permissions().isForAllVms()) {
             throw new ProblemException(
                     Caller.forbidden(
-                            "A libvirt definition can name any program, so this requires the admin role for all VMs"));
+                            "A libvirt definition can make a server run any program, so this requires the admin role for all VMs"));
         }
         var stagingArea =
                 staging.orElseThrow(() ->

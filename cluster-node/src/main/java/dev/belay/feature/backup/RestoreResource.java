@@ -68,7 +68,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
             var vmState = VmResource.requireVm(api, vm);
             if (!history.owners().findByName(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
                 throw SnapshotResource.conflict(
-                        "VM '%s' was replaced during the verification.".formatted(vm),
+                        "VM '%s' was replaced while its backup was being verified.".formatted(vm),
                         "List its snapshots: belay vm snapshots " + vm);
             }
             return successResult(vm, restorer(request).revert(vmState, spec, restoredBytes));

@@ -187,7 +187,7 @@ public final class SnapshotRecorder {
                 .forEach((pending, vm) -> {
                     var abandoned =
                             pending.asFailed(
-                                    "Node %s, which ran its task, restarted or became unreachable"
+                                    "Node %s, which ran the snapshot's task, restarted or became unreachable"
                                             .formatted(pending.node()));
                     var outcome =
                             attempts.getOrDefault(

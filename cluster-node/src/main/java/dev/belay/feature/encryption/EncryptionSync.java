@@ -132,7 +132,7 @@ final class EncryptionSync {
                 LOG.error("cannot encrypt this node's cluster traffic: {}", refused.message());
             }
         } catch (ExecutionException | TimeoutException e) {
-            LOG.debug("cannot publish this node's key yet: {}", e.toString());
+            LOG.debug("cannot update the cluster's encryption state yet: {}", e.toString());
         }
     }
 }

@@ -176,7 +176,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                         .orElseThrow(() ->
                                 ProblemException.invalidParameter(
                                         "Parameter 'url' must be an HTTP or HTTPS address without credentials, and cannot be combined with 'from'. Nothing was changed.",
-                                        "Download other addresses yourself, and upload the file."));
+                                        "For any other kind of URL, download the file yourself and upload it."));
         boolean allowLocalAddress = query.flag("allowLocal", false);
         if (allowLocalAddress && !Caller.of(request).permissions().role().includes(Role.ADMIN)) {
             throw new ProblemException(

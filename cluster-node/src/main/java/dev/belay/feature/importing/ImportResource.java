@@ -159,7 +159,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                                         .detail()
                                         .replace(
                                                 "any reachable server in placement.only",
-                                                "this server, where it has to start first"),
+                                                "this server, where its first start must take place"),
                                 "Correct the options, fix this server, or import on another one.",
                                 e.problem().extensions()));
             }
@@ -188,7 +188,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
             ImportStagingArea stagingArea, ImportRequest importRequest) {
         if (!SOURCE_READ_PERMITS.tryAcquire()) {
             throw conflict(
-                    "This server is still reading other sources.",
+                    "This server is still reading the files of other imports.",
                     "Check that their storage is responding, and try again.");
         }
         var plan = new CompletableFuture<ImportPlan>();

@@ -70,7 +70,7 @@ public record MaintenanceView(
         long blockedCount = remaining.stream().filter(status -> !status.inProgress()).count();
         return blockedCount == 0
                 ? "VMs still being evacuated: %d.".formatted(remaining.size())
-                : "VMs still on this server, or down since leaving it: %d (%d requiring manual action)."
+                : "VMs that are still on this server, or have left it but are not running yet: %d (%d requiring manual action)."
                         .formatted(remaining.size(), blockedCount);
     }
 }

@@ -152,7 +152,7 @@ record RebalanceResource(ApiContext api) implements Resource {
 
     private static IOException abortError(VmName vm, String reason) {
         return new IOException(
-                "Stopped at VM '%s', and made no further moves. %s"
+                "Stopped at VM '%s', and skipped the remaining migrations. %s"
                         .formatted(vm, ReplyAwaiter.asSentence(reason)));
     }
 }

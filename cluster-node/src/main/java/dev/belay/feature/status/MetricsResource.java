@@ -194,7 +194,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                     scope,
                                     samples,
                                     "cpu_ratio",
-                                    "Share of all its CPUs that is busy.",
+                                    "CPU utilization across all CPUs of the VM or server, as a fraction.",
                                     item -> item.cpuPercent() / 100));
                     metrics.add(
                             loadGauge(

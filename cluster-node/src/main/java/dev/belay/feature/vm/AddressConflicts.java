@@ -40,7 +40,7 @@ public final class AddressConflicts {
                 .filter(_ -> spec.hardware().uuid().equals(otherSpec.hardware().uuid()))
                 .stream()
                 .map(_ ->
-                        "The UUID is also used by %s, which confuses licensing and inventory tools. If both VMs will run, give one another uuid."
+                        "The UUID is also used by %s, which confuses licensing and inventory tools. If both VMs will run, change the uuid of one of them."
                                 .formatted(caller.describeVm(otherSpec.name())));
     }
 

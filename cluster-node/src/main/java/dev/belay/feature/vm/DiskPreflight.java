@@ -99,7 +99,7 @@ record DiskPreflight(VmCreationHandler creationHandler) {
                             .filter(freeBytes -> freeBytes < restoredBytes)
                             .isPresent()) {
                 throw conflict(
-                        "The restored disks need %d MiB on %s, which has less free space"
+                        "The restored disks need %d MiB on %s, which does not have enough free space"
                                 .formatted(restoredBytes >> 20, server),
                         "Free up space; belay vm disks lists orphaned disks.");
             }

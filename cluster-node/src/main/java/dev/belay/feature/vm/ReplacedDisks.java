@@ -70,7 +70,7 @@ final class ReplacedDisks {
         return detached.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        "These disks did not exist then, and are detached: %s. Their data is kept with the replaced disks; to return to those: belay vm revert %s --undo"
+                        "These disks did not exist at the restore point, and are detached: %s. Their data is kept, like that of the replaced disks. To undo the revert: belay vm revert %s --undo"
                                 .formatted(String.join(", ", detached), currentSpec.name()));
     }
 

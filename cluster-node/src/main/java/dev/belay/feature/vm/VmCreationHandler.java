@@ -322,7 +322,7 @@ record VmCreationHandler(
                             List.of(
                                     new FieldError(
                                             "after",
-                                            "the start order would be circular: %s. Remove one of these"
+                                            "the start order would be circular: %s. Remove one of these dependencies"
                                                     .formatted(names))));
                 });
     }

@@ -208,7 +208,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
                                 state.spec()
                                         .adopted()
                                         .map(_ ->
-                                                "libvirt has the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
+                                                "libvirt controls the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
                                                         .formatted(name)));
         return refusal.isPresent() || replicaId.isEmpty()
                 ? CompletableFuture.completedFuture(

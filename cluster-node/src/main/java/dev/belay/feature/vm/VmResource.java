@@ -493,7 +493,7 @@ public final class VmResource {
             case VmInput.Migrate _ ->
                     "Retrying is safe: a VM that is already on the target server stays there";
             case VmInput.UndoRevert _ ->
-                    "Do not retry without checking: a second undo returns to the reverted disks";
+                    "Do not retry without checking: a second undo switches back to the disks that the revert created";
             case VmInput.BeginDiskJob _ -> "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";

@@ -59,7 +59,7 @@ public final class VmRestorer {
     private static void requireSameDisksIfAdopted(VmSpec currentSpec, VmSpec spec) {
         if (currentSpec.adopted().isPresent() && !diskNames(spec).equals(diskNames(currentSpec))) {
             throw ProblemException.conflict(
-                    "The VM's libvirt definition has other disks than the backup."
+                    "The disks in the VM's libvirt definition differ from those in the backup."
                             + VmResource.NOTHING_CHANGED,
                     "Restore the backup as a new VM: belay vm restore");
         }

@@ -149,7 +149,7 @@ sealed interface DiskSource {
         int backingFileCount = image.chain().layers().size() - 1;
         if (backingFileCount < file.minBackingFileCount()) {
             validator.warn(
-                    "The description gives disk %s %d backing files, but its own files name only %d. Unless they were merged, data is missing: record each with qemu-img rebase -u, and import again."
+                    "According to the source VM's description, disk %s has %d backing files, but its image refers to only %d. Unless they were merged, data is missing: link each image to its backing file with qemu-img rebase -u, and import again."
                             .formatted(disk.id(), file.minBackingFileCount(), backingFileCount));
         }
         return image;

@@ -161,7 +161,7 @@ record ImageChain(List<Layer> layers) {
             if (declaredFormat.isEmpty() && !probeFormat(file).equals("raw")) {
                 throw new ImportException(
                         "The format of the parent disk %s is not recorded.".formatted(file.name()),
-                        "Record it in the child with qemu-img rebase -u -F FORMAT -b PARENT, and try again.");
+                        "Record it in the child image with qemu-img rebase -u -F FORMAT -b PARENT, and try again.");
             }
             layerFormat = declaredFormat.orElse("raw");
         }
@@ -209,7 +209,7 @@ record ImageChain(List<Layer> layers) {
             var vhdx = new VhdxReader(channel, file.name());
             if (vhdx.sectorSize() != 512) {
                 throw new ImportException(
-                        "%s has 4 KiB logical sectors, but Belay's disks have 512 bytes."
+                        "%s has 4 KiB logical sectors, but Belay's disks have 512-byte sectors."
                                 .formatted(file.name()),
                         "Copy the data to a new disk with the default sector size in Hyper-V.");
             }
@@ -247,7 +247,7 @@ record ImageChain(List<Layer> layers) {
                         .formatted(FileSlice.toDisplayText(parentPaths.getFirst()), child.name()),
                 directory.isPresent()
                         ? "Copy it into the same directory, or merge the snapshots and export the VM again."
-                        : "Parents are followed only outside archives, and only if the file's extension names its format. Merge the snapshots and export the VM again.");
+                        : "Belay looks for an image's parent only if the image is not in an archive and its file extension names its format. Merge the snapshots and export the VM again.");
     }
 
     private static JsonNode queryImageInfo(QemuSettings settings, FileSlice file, String format)

@@ -73,7 +73,7 @@ final class ImageChainCopier {
         }
         if (missingBytes > 0) {
             warningListener.accept(
-                    "%s ends %d bytes early, which were imported as zeros. Check that the original has the same length."
+                    "%s is %d bytes too short. The missing bytes were imported as zeros. Check that the original has the same length."
                             .formatted(extent.name(), missingBytes));
         }
     }

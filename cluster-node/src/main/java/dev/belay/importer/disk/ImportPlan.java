@@ -132,7 +132,7 @@ public final class ImportPlan {
         if (sizeBytes > Amounts.MAX_DISK_MIB * MIB
                 || (sizeBytes <= 0 && source instanceof DiskSource.Image)) {
             throw new ImportException(
-                    "Disk %s has %d MiB, but a disk must have 1 to %d MiB."
+                    "The size of disk %s is %d MiB, but must be between 1 and %d MiB."
                             .formatted(
                                     FieldReader.toDisplayText(disk.id()),
                                     sizeBytes / MIB,

@@ -186,7 +186,7 @@ final class ImportedDiskValidator {
         var head = new String(FileSlice.of(rawFile).readFirstBytes(8192), ISO_8859_1);
         if (head.startsWith("EFI PART", 4096) && !head.startsWith("EFI PART", 512)) {
             warn(
-                    "Disk %s is partitioned for 4 KiB sectors, but Belay's disks have 512 bytes, so the guest will not find its partitions."
+                    "Disk %s is partitioned for 4 KiB sectors, but Belay's disks have 512-byte sectors, so the guest will not find its partitions."
                             .formatted(disk.id()));
         }
     }

@@ -109,7 +109,7 @@ public final class SnapshotSource implements BackupSource {
                 disk.read(0, 512);
             } catch (NbdClient.DiskErrorException _) {
                 return Optional.of(
-                        "The point in time was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
+                        "The temporary disk snapshot was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
                                 .formatted(settings.disksDir(), replica.replicaId().server()));
             } catch (IOException _) {
                 return Optional.of(interruptedMessage());

@@ -125,11 +125,11 @@ public enum BootLayout {
         return switch (this) {
             case UEFI_ONLY, PROBABLY_UEFI_ONLY ->
                     Optional.of(
-                                    "boots only with UEFI: it has an EFI system partition and no BIOS boot loader. Set firmware: uefi in the VM's file.")
+                                    "boots only with UEFI: it has an EFI system partition and no BIOS boot loader. Set firmware: uefi in the VM specification.")
                             .filter(_ -> isBios);
             case BIOS_ONLY ->
                     Optional.of(
-                                    "boots only with BIOS: it has no EFI system partition. Set firmware: bios in the VM's file.")
+                                    "boots only with BIOS: it has no EFI system partition. Set firmware: bios in the VM specification.")
                             .filter(_ -> !isBios);
             case EITHER_OR_UNKNOWN -> Optional.empty();
         };

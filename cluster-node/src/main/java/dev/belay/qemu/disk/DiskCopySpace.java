@@ -155,7 +155,7 @@ public final class DiskCopySpace {
         return neededBytes <= Math.max(0, freeBytes - SPARE_BYTES)
                 ? Optional.empty()
                 : Optional.of(
-                        "Preallocating disk '%s' needs %s and 1 GiB to spare in %s, but only %s are free. Free up space or remove preallocate."
+                        "Preallocating disk '%s' needs %s and 1 GiB to spare in %s, but only %s are free. Free up space or remove the disk's preallocate setting."
                                 .formatted(
                                         disk.name(),
                                         formatSize(neededBytes),

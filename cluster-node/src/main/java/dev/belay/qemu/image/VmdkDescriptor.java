@@ -134,7 +134,7 @@ public final class VmdkDescriptor {
         var sectorSize = settings.getOrDefault("ddb.logicalsectorsize", "512");
         if (!sectorSize.equals("512")) {
             return defectOf(
-                    "has logical sectors of %s bytes, but Belay's disks have 512."
+                    "has logical sectors of %s bytes, but Belay supports only 512-byte sectors."
                             .formatted(FieldReader.toDisplayText(sectorSize)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }

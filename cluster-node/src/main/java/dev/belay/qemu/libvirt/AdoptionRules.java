@@ -63,7 +63,7 @@ final class AdoptionRules {
                 "The VM can have at most " + MAX_NICS + " NICs. Remove the others.");
         addObstacleIf(
                 !Set.of("", "file").contains(domain.attribute("os/nvram", "type")),
-                "The UEFI variables are not in a file. Copy them to one, and update <nvram>.");
+                "The UEFI variables are not in a file. Copy them to a file, and update <nvram>.");
     }
 
     private void checkDevice(XmlElement device, UnaryOperator<String> networkXmlByName) {

@@ -49,7 +49,7 @@ public final class DomainDefinition {
         this.domain = XmlElement.parse(xml);
         // Validate the UUID and the name, because they are used in file names.
         if (!uuid().matches("[0-9a-f-]{36}") || !name().matches("[^/\\p{Cc}]+")) {
-            throw new HypervisorException("The VM's definition has no valid name and UUID.", false);
+            throw new HypervisorException("The VM's definition lacks a valid name or UUID.", false);
         }
     }
 

@@ -66,7 +66,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
                 && (!qemuVersion.find()
                         || Integer.parseInt(qemuVersion.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
             throw new HypervisorException(
-                    "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend BitLocker or similar and remove the TPM."
+                    "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend TPM-based disk encryption such as BitLocker and remove the TPM."
                             .formatted(MIN_QEMU_VERSION_FOR_TPM),
                     true);
         }

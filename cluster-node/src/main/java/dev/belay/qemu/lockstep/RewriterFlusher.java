@@ -70,7 +70,7 @@ public final class RewriterFlusher {
                 try {
                     socket.send(ByteBuffer.wrap(DUMMY_SEGMENT), MSG_DONTWAIT, socketAddress(tap));
                 } catch (IOException e) {
-                    log.debug("Could not send the wake-up frame to {}", tap, e);
+                    log.debug("Could not send the dummy segment to {}", tap, e);
                 }
             }
         });

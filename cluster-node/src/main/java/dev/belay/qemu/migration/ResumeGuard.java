@@ -97,7 +97,7 @@ public record ResumeGuard(PairQmp qmp) {
             }
             if (migrationCompleted) {
                 log.warn(
-                        "Ending a migration target that was resumed in libvirt as its guest arrived");
+                        "Terminating a migration target because it was resumed through libvirt just as the migration completed");
             }
             qmp.run(migrationCompleted ? "quit" : "stop");
         }

@@ -381,7 +381,7 @@ public final class DiskSyncJobs {
                     .isSnapshotIntact()) {
                 throw syncFailure(
                         diskIndex,
-                        "the other server failed to store a block that had to be preserved");
+                        "the other server failed to store a block's old data before the guest overwrote it");
             }
             qmp.run("job-finalize", resyncJobArguments(diskIndex));
         }

@@ -112,7 +112,7 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
                     peerAddress.host());
         } catch (IOException e) {
             log.warn(
-                    "Could not check the age of the disks of {} on {}",
+                    "Could not check whether the disks of {} on {} were rolled back",
                     files.vm(),
                     peerAddress.host(),
                     e);

@@ -43,7 +43,7 @@ public final class ReplicaLogRotator implements AutoCloseable {
                     }
                 }
             } catch (IOException | RuntimeException e) {
-                log.debug("Could not truncate the VM logs", e);
+                log.debug("Could not rotate the VM logs", e);
             }
         }
     }

@@ -59,7 +59,7 @@ class RewriterFlusherTest {
                 qmp.run("cont");
                 assertThat(qmp.runState()).isEqualTo("running");
                 assertThat(forwardedFrames.available())
-                        .as("QEMU still holds the segment; otherwise the workaround is obsolete")
+                        .as("bytes that QEMU released by itself, which would make the flusher obsolete")
                         .isZero();
 
                 flusher.flush();

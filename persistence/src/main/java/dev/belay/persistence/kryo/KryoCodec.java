@@ -89,7 +89,7 @@ public final class KryoCodec {
                 .manifest()
                 .orElseThrow(() ->
                         new IllegalArgumentException(
-                                "%s is not registered. Add it as persisted or message to a KryoTypes class in belay.kryo.types"
+                                "%s is not registered. Add it as a persisted type or a message type to a KryoTypes class in belay.kryo.types"
                                         .formatted(object.getClass().getName())));
     }
 

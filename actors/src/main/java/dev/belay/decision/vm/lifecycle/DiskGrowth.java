@@ -37,7 +37,7 @@ public final class DiskGrowth {
             return Optional.of("it is syncing or migrating");
         }
         if (view.disarmPeriod().isPresent()) {
-            return Optional.of("the cluster is disarmed, because they could not resync");
+            return Optional.of("the cluster is disarmed, which would prevent the disks from resyncing");
         }
         boolean isStorageFailing =
                 state.vm().diskLender().isPresent()
@@ -83,6 +83,6 @@ public final class DiskGrowth {
                                 new VmDecisionBuilder(context, state)
                                         .addEvent(new VmEvent.DiskGrowthEnded(context.at())))
                         .build()
-                : VmDecisionBuilder.ignored("these sizes are not awaited");
+                : VmDecisionBuilder.ignored("the report matches no pending disk growth");
     }
 }

@@ -49,7 +49,7 @@ final class VmGuestEvents {
         if (ReplicaIds.isDownOrFailingOver(state)
                 || !ReplicaIds.current(state).equals(Optional.of(report.replicaId()))
                 || recordedProblem.equals(report.problem())) {
-            return VmDecisionBuilder.ignored("already known or resolved");
+            return VmDecisionBuilder.ignored("the health report is outdated or contains no change");
         }
         return new VmDecisionBuilder(context, state)
                 .addEvent(

@@ -37,11 +37,11 @@ public final class VmLevels {
             VmSpec spec, ProtectionLevel level) {
         if (level != ProtectionLevel.RESTART && spec.runsOnXen()) {
             return reject(
-                    "A Xen guest supports only level RESTART. For a higher level, release it and run belay vm import on a KVM server");
+                    "A Xen guest supports only level RESTART. For a higher level, release the VM to libvirt and run belay vm import on a KVM server");
         }
         if (level == ProtectionLevel.SYSTEM && spec.adopted().isPresent()) {
             return reject(
-                    "Level SYSTEM requires Belay's own QEMU, but libvirt launches this VM. Use level COMPONENT, or release it and run belay vm import");
+                    "Level SYSTEM requires Belay's own QEMU, but libvirt launches this VM. Use level COMPONENT, or release the VM to libvirt and run belay vm import");
         }
         return switch (level) {
             case RESTART -> Optional.empty();
@@ -62,7 +62,7 @@ public final class VmLevels {
 
     private static Optional<Rejected<VmEvent, VmAction>> checkFastPathAndVhost(VmSpec spec) {
         var remedy =
-                ". Use level COMPONENT, or remove that option from the VM's file while the VM is stopped";
+                ". Use level COMPONENT, or remove that option from the VM's specification while the VM is stopped";
         if (spec.usesFastPath()) {
             return reject(
                     "Level SYSTEM does not support fastPath: a hung disk would block QEMU itself, which lockstep must be able to stop"

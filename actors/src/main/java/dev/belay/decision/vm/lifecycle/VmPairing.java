@@ -246,7 +246,7 @@ final class VmPairing {
                                     state.purpose() == PairPurpose.MIGRATION
                                             ? "server %s is back in service"
                                                     .formatted(state.primary().server())
-                                            : "the VM now needs a different copy",
+                                            : "the VM no longer needs this kind of secondary",
                                     false)
                             .build();
             default -> {

@@ -122,7 +122,7 @@ final class VmRequests {
                         .toList();
         if (!drivesWithIso.contains(drive)) {
             return conflict(
-                    "VM '%1$s' has no ISO in a CD drive '%2$s' (drives with an ISO: %3$s). Insert one: belay vm insert %1$s <drive> <image>"
+                    "VM '%1$s' has no ISO in a CD drive named '%2$s' (drives with an ISO: %3$s). Insert one: belay vm insert %1$s <drive> <image>"
                             .formatted(
                                     spec.name(),
                                     drive,

@@ -252,7 +252,7 @@ public final class DeviceIdentity {
                             .anyMatch(other ->
                                     other.mac().isEmpty() && other.bridge().equals(nic.bridge()))) {
                 warnings.add(
-                        "NIC %1$s was removed from %2$s. If you meant another NIC on that bridge, set mac: %1$s and slot: %3$d on the one to keep."
+                        "NIC %1$s was removed from %2$s. If you meant to remove another NIC on that bridge, set mac: %1$s and slot: %3$d on the NIC that you want to keep."
                                 .formatted(
                                         nic.mac(),
                                         nic.bridge(),

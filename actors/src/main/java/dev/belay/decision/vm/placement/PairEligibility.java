@@ -263,7 +263,7 @@ public final class PairEligibility {
                                     .hostFeatureHash()
                                     .equals(CpuIdentity.parse(targetQemu.cpu()).hostFeatureHash()))
                     .map(_ ->
-                            "has other CPU features than %s, and the VM uses the host's CPU (choose a named CPU model in libvirt)"
+                            "has different CPU features than %s, and the VM uses the host's CPU (choose a named CPU model in libvirt)"
                                     .formatted(source.name()));
         }
         boolean isMigration = purpose == PairPurpose.MIGRATION;
@@ -350,7 +350,7 @@ public final class PairEligibility {
                 .map(server ->
                         new PlacementRefusal(
                                 target.name(),
-                                "has another CPU clock rate (TSC), which %1$s shares but cannot scale, so a later move there would upset the guest's clock (exclude %1$s with placement.only)"
+                                "has a different CPU clock rate (TSC), which %1$s shares but cannot scale, so a later migration there would change the guest's clock rate (exclude %1$s with placement.only)"
                                         .formatted(server.name()),
                                 false));
     }

@@ -62,7 +62,7 @@ final class EventTable {
         if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {
             return Optional.of(
                     new JournalReply.Malformed(
-                            "Expected events, and an id without NUL of up to "
+                            "An append needs at least one event, and a persistence ID with no NUL and at most "
                                     + MAX_ID_LENGTH
                                     + " characters"));
         }
@@ -70,7 +70,7 @@ final class EventTable {
         for (var event : append.events()) {
             if (event.sequenceNr() <= previousSequenceNr) {
                 return Optional.of(
-                        new JournalReply.Malformed("Expected rising sequence numbers from 1"));
+                        new JournalReply.Malformed("Sequence numbers must be positive and increasing"));
             }
             previousSequenceNr = event.sequenceNr();
         }

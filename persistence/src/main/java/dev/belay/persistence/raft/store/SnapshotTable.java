@@ -19,7 +19,7 @@ final class SnapshotTable {
     JournalReply save(Command.SaveSnapshot command) {
         if (command.sequenceNr() < 0 || command.persistenceId().indexOf('\0') >= 0) {
             return new JournalReply.Malformed(
-                    "Expected a sequence number from 0, and an id without NUL");
+                    "The sequence number must not be negative, and the ID must not contain NUL");
         }
         store.map(Table.SNAPSHOTS)
                 .put(

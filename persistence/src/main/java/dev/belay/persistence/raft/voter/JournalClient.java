@@ -364,7 +364,7 @@ public final class JournalClient implements AutoCloseable {
                         return logState;
                     }
                     throw new IllegalStateException(
-                            "Unexpected response to a participation query: " + response);
+                            "Unexpected response to a log state query: " + response);
                 });
     }
 
@@ -394,7 +394,7 @@ public final class JournalClient implements AutoCloseable {
                             failure != null
                                     ? failure
                                     : new IllegalStateException(
-                                            "Unexpected response to a rollback check: "
+                                            "Unexpected response to a freshness counter report: "
                                                     + response));
                 });
     }
