@@ -24,8 +24,7 @@ public final class Main {
                 rawArgs.length > 1 && rawArgs[1].equals("--config")
                         ? rawArgs
                         : CliCommands.expandAliases(rawArgs);
-        // Skip building the other commands' parsers, which would delay the restart of a crashed
-        // node.
+        // Build the argument parser only for "belay node", so that a crashed node restarts quickly.
         if (args.length > 0 && args[0].equals("node")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // API handlers can occupy one carrier thread, and the cluster log needs another.

@@ -84,7 +84,7 @@ public final class Pages {
                 .append("\n.nf\n")
                 .append(escapeRoff(command.getUsageMessage(Ansi.OFF)))
                 .append(".fi\n");
-        // distinct() is needed because picocli lists a command once per alias.
+        // Picocli lists a command once per alias.
         command.getSubcommands().values().stream()
                 .distinct()
                 .forEach(subcommand -> appendUsage(subcommand, text));

@@ -167,8 +167,8 @@ class SetupScriptsTest {
     }
 
     /**
-     * Runs a script, asserts that it succeeds, and returns its output. The temporary directory is
-     * stripped from all paths in the output.
+     * Runs a script, asserts that it succeeds, and returns its output with the temporary directory
+     * stripped from all paths.
      */
     private String run(String script) throws IOException {
         var helperScript = Path.of("src/test/resources/local-archives.sh").toAbsolutePath();

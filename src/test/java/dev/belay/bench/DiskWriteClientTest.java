@@ -11,9 +11,9 @@ import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
 /**
- * The client appends lines to a file in the guest, and records each append in a ledger. These tests
- * compare the ledger with the file. {@code LineCounts} holds the numbers of acknowledged, lost and
- * duplicated lines.
+ * {@link DiskWriteClient} appends lines to a file in the guest, and records each append in a
+ * ledger. These tests compare the ledger with the file. {@code LineCounts} holds the numbers of
+ * acknowledged, lost and duplicated lines.
  */
 class DiskWriteClientTest {
     private final Ledger ledger = new Ledger();

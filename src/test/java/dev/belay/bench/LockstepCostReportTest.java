@@ -9,7 +9,10 @@ import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests the report that compares a VM's performance with and without lockstep. */
+/**
+ * Tests the report of a VM's performance with and without lockstep. {@code DIVERGING} means that
+ * the primary and secondary guests produce different replies to a client.
+ */
 class LockstepCostReportTest {
     @Test
     void showsStandaloneAndLockstepResultsWithRatio() {

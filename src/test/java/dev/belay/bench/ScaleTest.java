@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Checks that stopped VMs cause no background work, by growing a cluster from 10 to 100 simulated
- * VMs. A stopped VM must not have an entity (the actor that coordinates a VM). Work is measured in
- * allocated bytes, because timings depend on other load on the host.
+ * VMs. A stopped VM must not have a running supervisor (the actor that coordinates a VM). Work is
+ * measured in allocated bytes, because timings depend on other load on the host.
  */
 @Tag("tools")
 class ScaleTest {
@@ -55,8 +55,8 @@ class ScaleTest {
             cluster.startNode(SimulatedCluster.WITNESS);
 
             cluster.awaitReady();
-            // Retry, because entities are briefly absent while they are rebalanced to the restarted
-            // node.
+            // Retry, because supervisors are briefly absent while they are rebalanced to the
+            // restarted node.
             await().atMost(TIMEOUT)
                     .untilAsserted(() -> assertThat(cluster.vmsWithRunningSupervisor()).isEqualTo(runningVms));
         }
@@ -64,7 +64,7 @@ class ScaleTest {
 
     /**
      * Returns the bytes that the witness node allocates while the cluster is idle. That node hosts
-     * all VM entities.
+     * all VM supervisors.
      */
     private static long measureIdleAllocation(SimulatedCluster cluster) {
         var witness = cluster.node(SimulatedCluster.WITNESS);

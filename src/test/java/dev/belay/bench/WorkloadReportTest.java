@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/** Table cells with two values have the form "standalone : lockstep". */
 class WorkloadReportTest {
     private static final CheckpointTotals CHECKPOINTS = new CheckpointTotals(4, 40, 30, 800, 400);
 

@@ -84,9 +84,9 @@ class ChaosTest {
     }
 
     /**
-     * The fence agent falsely confirms a power-off. The cluster starts the VM on another server,
-     * while the first instance runs on until its lease expires. The lease is long enough for the
-     * second instance to boot before that.
+     * The fence agent falsely confirms a power-off, so the cluster starts the VM on another server
+     * while the first instance keeps running. The long lease keeps that instance alive until the
+     * second has booted.
      */
     @Test
     void detectsVmThatRunsTwice(@TempDir Path directory) throws IOException {

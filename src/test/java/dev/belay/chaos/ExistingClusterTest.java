@@ -22,7 +22,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Verifies that a chaos run on a user's cluster disrupts only the listed VMs and servers. The
- * remote shell is the program {@code false}, so every remote command fails.
+ * remote shell is {@code false}, so every remote command fails. {@code inject} returns the fault's
+ * undo action.
  */
 class ExistingClusterTest {
     private static final Map<String, String> RESPONSES =
@@ -121,8 +122,8 @@ class ExistingClusterTest {
     }
 
     /**
-     * An injection that reports an error may still have taken effect. The chaos run must undo even
-     * a failed injection before it disrupts another server.
+     * A failed injection may have taken effect, so it must be undone before another server is
+     * disrupted.
      */
     @Test
     void disruptsOneServerAtATime() {

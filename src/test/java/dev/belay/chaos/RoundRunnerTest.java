@@ -34,7 +34,7 @@ class RoundRunnerTest {
 
     /**
      * Simulates a server that is fenced (powered off) just after the first call to {@link
-     * #powerOnAllNodes}. It recovers only after the second call.
+     * #powerOnAllNodes}. The server recovers only after the second call.
      */
     private static final class LateFencingCluster implements TargetCluster {
         private final AtomicInteger powerOnCalls = new AtomicInteger();

@@ -36,7 +36,7 @@ class ExplorerTest {
         assertThat(result.reachedMaxDepth()).isTrue();
     }
 
-    /** The decision tests use this file too. */
+    /** The state machine tests in the actors module use this file too. */
     private static final Path ALLOWED_TRANSITIONS_FILE =
             Path.of("../../actors/src/test/resources/dev/belay/decision/transitions.txt");
 
@@ -59,8 +59,8 @@ class ExplorerTest {
     }
 
     /**
-     * The operator changes lease durations and disables automatic failover. In half of the walks,
-     * the operator also evacuates servers.
+     * In these walks, a simulated operator changes lease durations and disables automatic failover.
+     * In half of them, the operator also evacuates servers.
      */
     @Test
     void randomWalksKeepInvariantsDuringOperatorActions() {
@@ -151,8 +151,8 @@ class ExplorerTest {
                         DisabledRuleRun.rulesWithoutCounterexample(
                                 ProtectionLevel.RESTART, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
-                        // If the journal skips its precondition checks, the server still rejects
-                        // the resulting commands.
+                        // If the journal skips its precondition checks, invalid commands may be
+                        // sent, but the receiving server rejects them.
                         Rule.JOURNAL_CHECKS_PRECONDITIONS,
                         // Without the watchdog, the packet filter still blocks the guest's output
                         // when the lease expires.

@@ -54,7 +54,7 @@ class PairExplorerTest {
     }
 
     /**
-     * Also checks coverage, because walks that never enter or leave lockstep would prove nothing.
+     * Coverage matters, because a random walk that never enters or leaves lockstep proves nothing.
      */
     @Test
     void randomWalksCoverLockstepTransitionsWithoutViolation() {
@@ -85,10 +85,7 @@ class PairExplorerTest {
                         "GoingSolo -ReplicaEnded-> Waiting");
     }
 
-    /**
-     * For each safety rule, a seed that causes a violation when the rule is disabled. {@link Rule}
-     * describes each rule.
-     */
+    /** For each safety {@link Rule}, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS, 3L),

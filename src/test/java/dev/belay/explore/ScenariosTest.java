@@ -34,7 +34,8 @@ class ScenariosTest {
             Files.writeString(expectedLogFile, log);
         }
         assertThat(log).isEqualTo(Files.readString(expectedLogFile));
-        // Only a scenario that disables a rule may violate an invariant.
+        // "BROKEN" marks a violated invariant, which is allowed only if the scenario disables a
+        // safeguard.
         boolean disablesSafeguard =
                 Files.readString(scenario.resolve("steps"))
                         .lines()

@@ -77,8 +77,8 @@ class HistoryCheckerTest {
         }
 
         /**
-         * The request was sent before the first reply of the rebooted guest, so the old guest is
-         * allowed to answer it.
+         * The request was sent before the first reply with the new boot ID, so its reply may still
+         * carry the old boot ID.
          */
         @Test
         void allowsOldBootIdInReplyToEarlierRequest() {

@@ -55,10 +55,7 @@ class BadInputTest {
                 "garbage.qcow2");
     }
 
-    /**
-     * A directory serves as the unreadable image. Removing a file's permissions would not work,
-     * because the nodes run as root.
-     */
+    /** The image is a directory, because file permissions do not stop nodes that run as root. */
     @Test
     void rejectsUnreadableImage() throws IOException {
         var directory =

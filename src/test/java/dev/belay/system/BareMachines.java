@@ -21,7 +21,7 @@ final class BareMachines implements AutoCloseable {
     private final Path directory;
     private final Map<String, String> environment;
 
-    /** The machines run until this process's standard input is closed. */
+    /** Closing the standard input of this child process stops the machines. */
     private final Process hostProcess;
 
     /**

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("failover")
 class BriefOutageTest {
     /**
-     * The long timeout gives a node process enough time to restart on a busy machine without being
-     * declared failed.
+     * The long {@code confirm-refused} timeout gives a node process enough time to restart on a
+     * busy machine without being declared failed.
      */
     @RegisterExtension
     static final LabExtension LAB =

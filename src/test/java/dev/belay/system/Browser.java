@@ -147,7 +147,6 @@ final class Browser implements AutoCloseable {
         poll().alias(expression).until(() -> evaluate(expression).asBoolean());
     }
 
-    /** Returns the visible text of the first element that matches a CSS selector. */
     String visibleText(String selector) {
         return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector))
                 .asText();
@@ -314,7 +313,6 @@ final class Browser implements AutoCloseable {
         }
     }
 
-    /** Selects a file in the page's file input. */
     void attachFile(Path file) {
         poll().untilAsserted(() ->
                 post(

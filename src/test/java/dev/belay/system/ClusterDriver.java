@@ -23,7 +23,7 @@ record ClusterDriver(Lab lab) {
         return new GuestClient(vm.address());
     }
 
-    /** Creates a VM on a shared disk, and has its guest store one line of test data. */
+    /** Creates a VM on a shared disk, and writes one line of test data through its guest. */
     GuestClient createVmWithDiskData(String vmName) {
         var guest = createVm(vmName, TestVm.Disk.SHARED);
         assertThat(guest.appendLineToDisk("kept")).contains(1L);
@@ -169,8 +169,8 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Returns the latest failover report. This method retries, because the responding node may be
-     * partitioned from the cluster and lack the report.
+     * Returns the latest failover report. This method retries, because a request may reach a node
+     * that is partitioned from the cluster and lacks the report.
      */
     JsonNode lastFailoverReport(String vmName) {
         var reports =
@@ -191,8 +191,8 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Deletes the VM and waits for its removal. Polling errors are ignored, because the polled node
-     * may be restarting after it was fenced.
+     * Deletes the VM and waits for its removal. Polling errors are ignored, because a request may
+     * reach a node that is restarting after it was fenced.
      */
     void deleteVm(String vmName) {
         lab.delete("/api/v1/vms/" + vmName + "?force=true");

@@ -192,9 +192,8 @@ class ConsoleLabTest {
     }
 
     /**
-     * This also covers a software update, which the page cannot distinguish from a node restart.
-     * The {@code .old} element is the warning that the page's data is outdated, and {@code .new} is
-     * the form for a new VM.
+     * A software update has the same effect on the page as this node restart. The {@code .old}
+     * element warns of outdated data, and {@code .new} is the form for a new VM.
      */
     @Test
     void pageSurvivesNodeRestartAndLinksToAnotherNode() throws IOException {

@@ -36,7 +36,7 @@ class ConsoleWorkflowsTest {
                 .filter((red, i, all) => i % 4 === 0 && red > 150 && all[i + 1] < 50 && all[i + 2] < 50).length > 1000)
             """;
 
-    /** The short cool-down lets a server that has failed host VMs again soon after it returns. */
+    /** With the short cool-down, a failed server can run VMs again soon after it returns. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension("day", options -> options.withSettings("belay.calm.cool-down = 1s"));

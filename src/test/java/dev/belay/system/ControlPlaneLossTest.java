@@ -30,7 +30,7 @@ class ControlPlaneLossTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /** The witness is the coordinator, which hosts the supervisor of every VM. */
+    /** The witness is the coordinator: the node that hosts the supervisor of every VM. */
     @Test
     void vmKeepsRunningWhenCoordinatingWitnessFails() {
         var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
@@ -181,10 +181,6 @@ class ControlPlaneLossTest {
         }
     }
 
-    /**
-     * Waits until the cluster can commit a decision, by creating a stopped VM and deleting it
-     * again.
-     */
     private void awaitJournalWritable(String description) {
         await(description)
                 .atMost(ClusterDriver.TIMEOUT)

@@ -16,8 +16,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests the limits on Belay's automatic actions: disarming (temporarily disabling failover), the
- * quarantine of servers that fail repeatedly, and maintenance mode.
+ * Tests damping, the limits on Belay's automatic actions: disarming (temporarily disabling
+ * failover), the quarantine of servers that fail repeatedly, and maintenance mode.
  */
 @Tag("failover")
 class DampingSystemTest {
@@ -136,7 +136,6 @@ class DampingSystemTest {
         cluster.deleteVm(name);
     }
 
-    /** Returns each node's explanation of the server's state. */
     private List<String> explanationsFromAllNodes(String server) {
         return cluster.lab().apiUris().stream()
                 .map(api ->

@@ -70,8 +70,8 @@ class DebianServerTest {
     }
 
     /**
-     * Checks that the guest agent reports the guest's IP address, and that the agent can shut down
-     * a guest that ignores the power button.
+     * Checks that the guest agent reports the guest's IP address, and that it can shut down a guest
+     * that ignores the power button.
      */
     private void checkGuestAgent(DebianTestVm vm) throws Exception {
         assertThat(

@@ -58,10 +58,7 @@ record DebianTestVm(Lab lab, String name, String address) {
         return debianVm;
     }
 
-    /**
-     * Encodes an IP address in a MAC address. The guest configures its IP address by decoding its
-     * MAC address.
-     */
+    /** Encodes an IP address in a MAC address, which the guest decodes to configure its network. */
     static String macFor(String address) {
         return Arrays.stream(address.split("\\.", -1))
                 .map(octet -> "%02x".formatted(Integer.parseInt(octet)))
@@ -134,7 +131,7 @@ record DebianTestVm(Lab lab, String name, String address) {
         }
     }
 
-    /** Backs up the VM by setting a temporary backup schedule, and returns the completed backup. */
+    /** Backs up the VM by setting a temporary backup plan, and returns the completed backup. */
     JsonNode backUp(Path directory) {
         var planPath = "/api/v1/vms/" + name + "/backup/plan";
         var planResponse =

@@ -19,7 +19,7 @@ class DockerTest {
     @BeforeAll
     static void buildImages() throws IOException {
         Script.assumeRelocatableJdk();
-        removeWorkDirectory(); // A killed run may have left files.
+        removeWorkDirectory(); // An aborted test run may have left files behind.
         Script.run(
                 "env",
                 "IMAGES=" + WORK_DIRECTORY,

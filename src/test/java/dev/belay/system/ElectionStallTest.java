@@ -10,13 +10,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * When the Raft leader fails, the log stalls until a new leader is elected. This test checks that
- * the stall ends before a server's lease expires. Otherwise the server would pause its VMs
- * (safety.md 12).
+ * When the Raft leader fails, the log stalls until a new leader is elected. The stall must end
+ * before a server's lease expires, or the server would pause its VMs (safety.md 12).
  *
- * <p>Belay guarantees this time limit only with default timeouts and on a host whose disk and CPUs
- * are responsive. The test measures whether the host is responsive. Run the test alone, so that
- * other work does not slow the host down.
+ * <p>Belay guarantees this only with default timeouts and with responsive disks and CPUs, so stalls
+ * on a slow host are ignored. Run this test alone, so that other work does not slow the host down.
  */
 @Tag("journal")
 class ElectionStallTest {

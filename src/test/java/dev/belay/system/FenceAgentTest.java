@@ -84,8 +84,8 @@ class FenceAgentTest {
                     .anyMatch(step ->
                             step.contains("fencing of " + originalServer)
                                     && step.contains("powered the server off"));
-            // The server is still on, but its watchdog pauses the old instance once the lease
-            // expires.
+            // The server is still on, but its watchdog pauses the VM's old QEMU process once the
+            // lease expires.
             assertThat(lab.processIds(originalServer)).isNotEmpty();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->

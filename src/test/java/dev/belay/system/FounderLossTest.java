@@ -44,8 +44,8 @@ class FounderLossTest {
     }
 
     /**
-     * Returns the only node that has joined the new cluster. The log calls that cluster generation
-     * 2, because it is the second to be formed.
+     * Returns the only node that has joined the new cluster. "Generation 2" means the second
+     * cluster to be formed.
      */
     private static Optional<String> findFounder() {
         return LAB.lab().nodes().stream()

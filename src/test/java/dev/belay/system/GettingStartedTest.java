@@ -149,8 +149,8 @@ class GettingStartedTest {
     }
 
     /**
-     * Checks that reverting to a snapshot moves the VM to the server that stores the snapshot. The
-     * move is necessary because these machines cannot read each other's snapshots.
+     * These machines cannot read each other's snapshots, so the revert must move the VM to the
+     * server that stores the snapshot.
      */
     private static void revertToSnapshot(BareMachines machines) throws IOException {
         awaitProtectedOn(machines, "alpha");

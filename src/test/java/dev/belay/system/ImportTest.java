@@ -41,8 +41,8 @@ class ImportTest {
                 "base",
                 baseDisk.length,
                 EsxiSnapshotFormat.randomChanges(random, baseDisk.length, 3000));
-        // The seSparse format splits a block number into two bit fields. More than 4096 changed
-        // blocks are needed to use both fields.
+        // The seSparse format splits a block number into two bit fields. Exercising both takes over
+        // 4096 changed blocks.
         var vmx =
                 EsxiSnapshotFormat.SE_SPARSE.write(
                         directory,

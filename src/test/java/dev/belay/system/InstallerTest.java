@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Boots the Debian installer from its ISO with UEFI and without virtio, and answers a prompt.
+ * Boots the Debian installer in a UEFI VM with an emulated disk and NIC, and answers a prompt.
  * Screenshots are kept in {@code target}.
  */
 @Tag("guests")
@@ -60,10 +60,7 @@ class InstallerTest {
         }
     }
 
-    /**
-     * Waits until the screen shows a new prompt and stops changing, and returns the hash of its
-     * screenshot.
-     */
+    /** Waits until the screen settles on a new prompt. Returns the hash of the screenshot. */
     private static int awaitPrompt(String fileName, int previousPromptHash) {
         var lastHash = new AtomicInteger();
         await().atMost(DebianGuest.BOOT_TIMEOUT)

@@ -19,8 +19,8 @@ class JoinTest {
     private static final Pattern JOIN_MESSAGE = Pattern.compile("is a member after \\d+ ms");
 
     /**
-     * The script performs all steps, and this test checks its output. The "stranger" is a client
-     * without credentials.
+     * {@code cluster.sh} performs all steps, and this test checks its output. There, a "stranger"
+     * is a client without credentials.
      */
     @Test
     void machinesJoinAndLeaveAndUserLogsIn(@TempDir Path directory) throws IOException {

@@ -16,9 +16,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestWatcher;
 
 /**
- * Starts a lab, which is a cluster simulated on this machine, for a test class. By default, the lab
- * has two servers and a witness. When a test fails, the extension prints the last lines of the node
- * logs and guest consoles.
+ * Gives a test class a lab: a cluster simulated on this machine, by default with two servers and a
+ * witness. When a test fails, prints the last lines of the node logs and guest consoles.
  */
 final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWatcher {
     private static final int LOG_TAIL_LINES = 60;

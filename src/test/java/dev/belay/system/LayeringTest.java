@@ -51,7 +51,7 @@ class LayeringTest {
         assertThat(violations).isEmpty();
     }
 
-    /** Returns the most specific of the listed packages that contains the type. */
+    /** Returns the innermost listed package that contains the type. */
     private static String listedPackageOf(String root, JavaClass type, Set<String> listedPackages) {
         var name = type.getPackageName() + ".";
         return name.equals(root + ".")

@@ -153,7 +153,6 @@ class LockstepQuorumLossTest {
                 .toList();
     }
 
-    /** Returns the server's state as seen from the side that has the quorum. */
     private static JsonNode serverAsSeenByWitness(String server) {
         return RawApi.call(
                         LAB.lab().apiUri(WITNESSES.getFirst()),
@@ -164,8 +163,8 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * Loops over the witnesses first, so that each witness loses both servers at almost the same
-     * time.
+     * Cuts the links one witness at a time, so that each witness loses both servers at almost the
+     * same moment.
      */
     private static void cutServersFromWitnesses() {
         WITNESSES.forEach(witness ->
@@ -206,8 +205,8 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * Returns whether the replica's server has stored the cluster's confirmation of lockstep in a
-     * file. The file survives a restart of the node process.
+     * Returns whether the replica's server has saved the cluster's confirmation of lockstep to a
+     * file, where it survives a node restart.
      */
     private static boolean hasRecordedLockstep(Lab.Qemu replica) {
         var directory =

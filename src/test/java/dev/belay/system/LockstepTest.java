@@ -33,8 +33,8 @@ class LockstepTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     /**
-     * A server that drops out of the Pekko cluster is declared failed after a timeout, even if it
-     * is reachable. This outage lasts longer than that timeout.
+     * This outage lasts longer than the timeout for declaring a server failed when it is reachable
+     * but has dropped out of the Pekko cluster.
      */
     private static final Duration LINK_OUTAGE = Duration.ofSeconds(20);
 

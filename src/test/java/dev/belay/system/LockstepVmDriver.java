@@ -81,8 +81,7 @@ final class LockstepVmDriver implements AutoCloseable {
 
     /**
      * Removes all injected faults, and restores the protection level and the connection for later
-     * tests. After this cleanup, the method fails the current test if that test lowered the level
-     * or broke the connection.
+     * tests. Then fails if the current test left the level lowered or the connection broken.
      */
     void restoreHealth() {
         var lab = cluster.lab();
@@ -176,7 +175,6 @@ final class LockstepVmDriver implements AutoCloseable {
         assertThat(response.status()).isEqualTo(202);
     }
 
-    /** Returns the VM's QEMU processes. */
     List<Lab.Qemu> qemuProcesses() {
         return cluster.lab().qemuProcesses(VM);
     }

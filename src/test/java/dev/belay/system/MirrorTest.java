@@ -162,8 +162,8 @@ class MirrorTest {
         mirroredVm.postAction("/start");
         cluster.awaitReachable(guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(firstServer));
-        // Verify that Belay first tried the server that lost the disk. Both servers have equal free
-        // capacity, and Belay breaks the tie by choosing the first server in the list.
+        // Belay must have tried the server that lost its disk: both servers have equal free
+        // capacity, and the first server wins the tie.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.lab().logFile(firstServer))

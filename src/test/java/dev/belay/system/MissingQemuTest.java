@@ -13,8 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Tests servers whose QEMU is missing from the configured path, or incompatible with the QEMU of
- * other servers.
+ * Tests servers whose QEMU binary is missing, or is incompatible with the QEMU of other servers.
  */
 @Tag("guests")
 class MissingQemuTest {

@@ -59,8 +59,8 @@ class NodeIdentityTest {
     }
 
     /**
-     * The first node in the configured list is the node most likely to form a new cluster by
-     * mistake.
+     * The first node in the configuration is the most likely to form a new cluster by mistake. Each
+     * new cluster gets a higher generation number.
      */
     @Test
     void restartOfFirstListedNodeFormsNoSecondCluster() {
@@ -240,24 +240,19 @@ class NodeIdentityTest {
         }
     }
 
-    /** Starts a VM, and returns its QEMU processes. */
     private List<Lab.Qemu> startVmAndListQemus(String vm) {
         cluster.lab().createVm(TestVm.of(vm).withoutGuest());
         cluster.awaitRunning(vm);
         return cluster.lab().qemuProcesses(vm);
     }
 
-    /** Asserts that the VM still runs in the same single process. */
     private void assertVmNotRestarted(String vm, List<Lab.Qemu> initialQemus) {
         assertThat(initialQemus).hasSize(1);
         assertThat(cluster.lab().qemuProcesses(vm)).isEqualTo(initialQemus);
         assertThat(cluster.epoch(vm)).isEqualTo(1);
     }
 
-    /**
-     * Creates a stopped VM through the other server, which shows that the remaining nodes have a
-     * quorum.
-     */
+    /** Creates a stopped VM, which shows that the remaining nodes have a quorum. */
     private void createVmViaOtherServer(String vm, String failedServer) {
         var api = cluster.lab().apiUri(cluster.otherServer(failedServer));
         await().atMost(ClusterDriver.TIMEOUT)
@@ -273,8 +268,9 @@ class NodeIdentityTest {
     }
 
     /**
-     * Creates VMs with large specs until the server logs the message. One VM is not enough, because
-     * writes to a full disk succeed until the journal has used up its preallocated space.
+     * Creates VMs with large specs until {@code failedServer} logs {@code message}. One VM is not
+     * enough, because writes to a full disk succeed until the journal has used up its preallocated
+     * space.
      */
     private List<String> createLargeVmsUntilLogged(String failedServer, String message) {
         var disks =

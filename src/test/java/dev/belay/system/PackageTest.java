@@ -24,7 +24,7 @@ class PackageTest {
     @BeforeAll
     static void buildPackageAndRootFileSystem() throws IOException {
         Script.assumeRelocatableJdk();
-        removeWorkDirectory(); // A killed run may have left files.
+        removeWorkDirectory(); // An aborted test run may have left files behind.
         var packageDirectory = WORK_DIRECTORY.resolve("packages");
         // A low compression level makes packaging faster.
         Script.run(
@@ -206,7 +206,6 @@ class PackageTest {
         LinkChecker.checkAllPages(CLEAN_ROOT.resolve("usr/lib/belay/docs"));
     }
 
-    /** Installs the package in the clean root file system, and runs the script there. */
     private static String installAndRunInCleanRoot(String script) throws IOException {
         return Script.run(
                 CLEAN_ROOT_SCRIPT,

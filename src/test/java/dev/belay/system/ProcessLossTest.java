@@ -136,8 +136,8 @@ class ProcessLossTest {
         cluster.awaitNewerEpoch("orphan", initialEpoch, guest);
 
         cluster.assertFailedOverAfterNodeCrash("orphan", guest, server);
-        // The report's wording depends on a race: QEMU's watchdog process may exit before or after
-        // the cluster stops waiting for the node.
+        // The failover report's wording depends on a race: QEMU's watchdog process may exit before
+        // or after the cluster stops waiting for the node.
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("orphan")))
                 .anyMatch(step ->
                         step.contains("watchdogs accept connections")

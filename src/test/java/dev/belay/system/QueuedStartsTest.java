@@ -84,8 +84,8 @@ class QueuedStartsTest {
                                 Comparator.comparing(
                                         priority -> qemuStartTicks(vmName(priority), survivor)))
                         .toList();
-        // The server can order only the start commands that it has received. The first two VMs may
-        // start before the commands for higher priorities arrive.
+        // The server can sort only the start commands that it has received, so the first two VMs
+        // may start out of order.
         assertThat(prioritiesInStartOrder.indexOf(VM_COUNT))
                 .as("%s", prioritiesInStartOrder)
                 .isLessThanOrEqualTo(2);

@@ -95,7 +95,6 @@ class RealClockTest {
                 .untilAsserted(() -> assertThat(absoluteClockOffset(guest)).isLessThan(TOLERANCE));
     }
 
-    /** Returns how far the guest's clock is off. The guest's time is read from its database. */
     private static Duration absoluteClockOffset(DebianGuest guest) throws IOException {
         try (var database = new DatabaseReader(guest)) {
             return database.clockLag().abs();

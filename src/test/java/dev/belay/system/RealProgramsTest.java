@@ -62,10 +62,6 @@ class RealProgramsTest {
         }
     }
 
-    /**
-     * Asserts that the other server takes over, and that every client receives replies on its
-     * existing connection.
-     */
     private static void assertClientsSurvivePowerCut(
             String server, ClusterDriver cluster, PersistentClients clients) {
         clients.awaitMoreReplies();

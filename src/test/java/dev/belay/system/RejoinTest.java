@@ -31,8 +31,8 @@ class RejoinTest {
     private static ClusterDriver cluster;
 
     /**
-     * Places the VM on bravo, so that bravo waits for a partition to heal. Only nodes with VMs
-     * wait. A partitioned node without VMs, such as alpha, restarts its process instead.
+     * Creates a VM on server bravo. A partitioned node with VMs waits for the partition to heal,
+     * whereas a node without VMs, such as alpha, restarts its process.
      */
     @BeforeAll
     static void createVm() {
@@ -63,6 +63,7 @@ class RejoinTest {
         assertThat(cluster.nodePid("bravo")).isEqualTo(pid);
     }
 
+    /** The failover forecast "BOOTS" means that the VM would restart on another server. */
     @Test
     @Order(2)
     void witnessRestartsAndRejoinsIfItJoinedViaRemovedNode() {

@@ -37,8 +37,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * Checks that an upgrade from an earlier release loses nothing. Each subclass starts the current
- * build from a recording. A recording holds the data that a cluster of the earlier release left on
- * disk after a power cut. See {@code releases/README.md}.
+ * build on the data of a {@link Recording}. See {@code releases/README.md}.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -95,8 +94,8 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     /**
-     * The data files of a cluster that ran an earlier release, and that cluster's API responses
-     * from just before the power cut.
+     * The data files that a cluster of an earlier release left after a power cut, and its API
+     * responses from just before the cut.
      */
     static final class Recording {
         private final Path directory;
@@ -278,7 +277,6 @@ abstract class ReleaseUpgradeTestBase {
                 .isEqualTo(ClusterVersion.NEWEST);
     }
 
-    /** Waits until the guest reports the expected line count and SHA-256 of its data file. */
     void awaitChecksum(String vm, String expectedChecksum) {
         assertEventually(() -> {
             var address = cluster.vm(vm).path("address").asText();
@@ -340,7 +338,6 @@ abstract class ReleaseUpgradeTestBase {
         }
     }
 
-    /** Runs the task in a network namespace that reaches the guests' recorded addresses. */
     <T> T onGuestNetwork(Callable<T> task) throws ExecutionException, InterruptedException {
         var result =
                 new FutureTask<>(() -> {

@@ -38,7 +38,6 @@ class ResizeAndDiskReuseTest {
                 .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
     }
 
-    /** Returns the size in MiB of each copy of this VM's disk. */
     private List<String> diskCopySizesMiB() {
         return callApi("GET", "/api/v1/disks", "")
                 .path("disks")
@@ -89,8 +88,8 @@ class ResizeAndDiskReuseTest {
         cluster.awaitReachable(guest);
         assertThat(guest.diskLineCount()).isZero();
 
-        // The hint on how to reuse the old disks must work even after the new VM has started with
-        // an empty disk.
+        // The warning above suggested a way to reuse the old disks. That must work even though the
+        // new VM has since started with an empty disk.
         cluster.deleteVm(VM);
         createVm("?disks=" + hint.group(1), spec);
         mirroredVm.awaitMirrored();

@@ -93,10 +93,7 @@ class RestoreTest {
         assertThat(backUp(backupDir, " --accept-mount")).isDirectory();
     }
 
-    /**
-     * Checks that the servers detect a damaged backup. This method calls the API directly, because
-     * the CLI would detect the damage first.
-     */
+    /** Calls the API directly, because the CLI would detect the damage before the servers do. */
     private void assertServersRejectDamagedBackup(Path backup) throws IOException {
         Files.write(backup.resolve("data.qcow2"), new byte[512], StandardOpenOption.APPEND);
         var spec = (ObjectNode) new ObjectMapper().readTree(backup.resolve("vm.json").toFile());

@@ -174,10 +174,7 @@ class RollingUpdateTest {
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
     }
 
-    /**
-     * Rolls the node back and expects it to refuse to start. The expected log message must match
-     * the old build's wording.
-     */
+    /** The expected log message must match the old build's wording. */
     private static void assertOldBuildRefusesToStart(String node) throws IOException {
         Files.delete(updateMarker(node));
         LAB.lab().crashNodeProcess(node);

@@ -29,9 +29,7 @@ class ScreenTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /**
-     * Summarizes a screenshot. On an idle screen, only the blinking cursor changes the pixel count.
-     */
+    /** On an idle screen, only the blinking cursor changes {@code litPixels}. */
     private record Screenshot(int width, int height, long litPixels) {
         static Screenshot of(byte[] png) throws IOException {
             var image = ImageIO.read(new ByteArrayInputStream(png));

@@ -22,8 +22,8 @@ class SecureBootTest {
             EFIVARS + "Belay-be1a9000-0000-4000-8000-000000000001";
 
     /**
-     * Defines the shell function {@code note}, which writes the test variable. The first four bytes
-     * mark the variable as non-volatile.
+     * Defines the shell function {@code note}, which writes the UEFI variable {@link
+     * #TEST_VARIABLE}. The first four bytes written mark the variable as non-volatile.
      */
     private static final String DEFINE_NOTE_FUNCTION =
             "note() { chattr -i %1$s 2>/dev/null; printf '\\7\\0\\0\\0%%s' $1 >%1$s; }; "
@@ -34,9 +34,9 @@ class SecureBootTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     /**
-     * Writing a UEFI variable aborts a migration, so the VM can migrate only after the guest's
-     * write loop has stopped. The test stops the loop by creating /run/enough, and the guest
-     * confirms by creating /run/over.
+     * Writing a UEFI variable aborts a migration. The guest writes a variable in a loop, so the VM
+     * can migrate only after that loop has stopped. The test stops the loop by creating
+     * /run/enough, and the guest confirms by creating /run/over.
      */
     @Test
     void uefiVariablesSurviveMigrationFailoverAndBackup(@TempDir Path directory) throws Exception {

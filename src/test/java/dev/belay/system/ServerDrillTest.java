@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /**
  * Tests failover drills. A drill deliberately cuts a server off from the network (stage CUT), and
  * compares each VM's recovery with Belay's forecast. The drill ends when the server has rejoined
- * (stage BACK). In the API, "course" is a drill's verdict.
+ * (stage BACK). The API field "course" holds the result of that comparison.
  */
 @Tag("failover")
 class ServerDrillTest {
@@ -140,10 +140,7 @@ class ServerDrillTest {
         }
     }
 
-    /**
-     * The isolation must expire in the kernel, without help from the isolated server's node
-     * process.
-     */
+    /** The server's kernel must restore network access without help from the node process. */
     @Test
     void drillEndsEvenIfNodeProcessCrashes() {
         var startResponse =

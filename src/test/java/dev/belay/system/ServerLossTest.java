@@ -10,8 +10,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Tests failover when a whole server fails without warning. The cluster first fences the server: it
- * stops renewing the server's lease and waits for that lease to expire. The VM then restarts
- * elsewhere with a higher epoch.
+ * stops renewing the server's lease and waits for the lease to expire. The VM then restarts
+ * elsewhere with a higher epoch. The API's failover forecast calls this outcome "BOOTS".
  */
 @Tag("failover")
 class ServerLossTest {

@@ -37,7 +37,6 @@ public final class SharedLab implements ClassOrderer, BeforeAllCallback {
         }
     }
 
-    /** Returns the lab that the previous class released, or starts a new lab. */
     static Lab acquire(ExtensionContext context, Supplier<Lab> labFactory) {
         return takeIdleLab(context).orElseGet(labFactory);
     }

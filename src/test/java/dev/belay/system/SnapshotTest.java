@@ -48,7 +48,7 @@ class SnapshotTest {
                 .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
     }
 
-    /** The VM is named after its protection level. */
+    /** The protection level also serves as the VM's name. */
     @ParameterizedTest
     @ValueSource(strings = {"restart", "component", "system"})
     void growsDiskAndRevertsToSnapshot(String level) throws IOException {

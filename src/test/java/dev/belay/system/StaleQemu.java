@@ -10,14 +10,14 @@ import dev.belay.lab.Lab;
 import java.io.IOException;
 
 /**
- * The obsolete QEMU process that a failover leaves on a paused server. The test resumes QEMU, but
- * not the watchdog process that would kill it. Only the kernel's packet filter then keeps the
- * guest's output from reaching clients.
+ * The QEMU process that a failover leaves behind on a paused server. The test resumes QEMU, but not
+ * the watchdog process that would kill it. Only the kernel's packet filter then keeps the guest's
+ * output from reaching clients.
  */
 record StaleQemu(Lab lab, String vm, String server) {
     /**
-     * The packet count to wait for in each direction. It exceeds the backlog queued during the
-     * pause.
+     * The number of packets to wait for in each direction. It exceeds the number that queue up
+     * while the server is paused.
      */
     private static final int MIN_PACKETS = 100;
 

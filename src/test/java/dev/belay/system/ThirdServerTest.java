@@ -20,8 +20,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("lockstep")
 class ThirdServerTest {
     /**
-     * Belay quarantines a server that fails repeatedly, as the servers in these tests do. The short
-     * cool-down keeps them available.
+     * These tests make servers fail repeatedly, so Belay quarantines them. A short cool-down period
+     * ends each quarantine quickly.
      */
     @RegisterExtension
     static final LabExtension LAB =

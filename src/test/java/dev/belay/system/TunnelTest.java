@@ -145,8 +145,8 @@ class TunnelTest {
     }
 
     /**
-     * The rule can vanish in production, because systemd-networkd deletes routing rules that it
-     * does not manage.
+     * The tunnel's routing rule can vanish in production, because systemd-networkd deletes rules
+     * that it does not manage.
      */
     @Test
     void restoresDeletedRoutingRule() throws IOException {

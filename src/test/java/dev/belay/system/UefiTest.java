@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Reads ISOs from the CD drive in the UEFI shell, before and after a failover. */
+/** Dumps ISO contents to the console from the UEFI shell, before and after a failover. */
 @Tag("guests")
 class UefiTest {
     private static final String VM_PATH = "/api/v1/vms/modern";

@@ -9,10 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * Checks that a VM migrates away from a running server whose uplink (its NIC on the client network)
- * has failed.
- */
+/** Checks that a VM migrates when its server's uplink, the NIC on the client network, fails. */
 @Tag("network")
 class UnhealthyServerMigrationTest {
     private static final String VM_NAME = "connected";

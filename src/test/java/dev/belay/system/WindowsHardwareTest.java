@@ -156,9 +156,9 @@ class WindowsHardwareTest {
     }
 
     /**
-     * Waits until the latest secret has reached each server's copy of the TPM state disk. The TPM
-     * responds before that has happened. A fully written disk contains the secret twice, because it
-     * holds two plaintext copies of the TPM state.
+     * Waits until the latest secret has reached each server's copy of the TPM state disk, which is
+     * written asynchronously. A fully written disk contains the secret twice, because it holds two
+     * plaintext copies of the TPM state.
      */
     private void awaitTpmStateSaved() {
         for (var server : LAB.lab().servers()) {
@@ -173,10 +173,7 @@ class WindowsHardwareTest {
         }
     }
 
-    /**
-     * Returns the swtpm process. A process with a {@code --deadline} argument is only the watchdog
-     * of swtpm.
-     */
+    /** Returns the swtpm process, not its watchdog, which has a {@code --deadline} argument. */
     private ProcessHandle tpmEmulator() {
         return LAB.lab().processIds(cluster.serverOf(VM)).stream()
                 .flatMap(pid -> ProcessHandle.of(pid).stream())

@@ -37,8 +37,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks all externally visible names against a golden list. These are the names that other nodes,
- * stored data or clients depend on. Renaming an internal Java name does not change the list.
+ * Compares the wire names with a golden list. These are the names that other nodes, stored data or
+ * clients depend on. Internal renames do not change the list.
  *
  * <p>Record components are listed in serialized order, each as {@code name@declaredPosition}.
  */

@@ -29,7 +29,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     private static final String BRIDGE = "colo-br";
     private static final String HOST_ADDRESS = "10.215.0.1";
 
-    /** Matches the interval that Belay uses for an idle guest. */
+    /** Matches the checkpoint interval that Belay uses for an idle guest. */
     private static final int CHECKPOINT_INTERVAL_MILLIS = 400;
 
     private static final String MACHINE_OPTIONS =

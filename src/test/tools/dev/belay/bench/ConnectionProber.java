@@ -36,10 +36,8 @@ final class ConnectionProber implements AutoCloseable {
     }
 
     /**
-     * Returns the time at which service resumed: the end of the longest gap between replies. The
-     * result is empty until a reply has arrived after {@code injectionEnd}.
-     *
-     * @param injectionStart when the injection of the fault began
+     * Returns the time at which service resumed: the end of the longest gap between replies.
+     * Returns empty until a reply has arrived after the fault injection ended.
      */
     OptionalLong recoveredAt(long injectionStart, long injectionEnd) {
         var times =

@@ -238,8 +238,9 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     /**
-     * Measures checksum throughput. In {@code DiskChecksums}, an even hash key selects the current
-     * algorithm. An odd key selects the algorithm of Belay 0.2.0 (MD5 without read-ahead).
+     * Measures checksum throughput. The second argument of {@code DiskChecksums.of} is a hash key
+     * that also selects the algorithm: an even key selects the current one, and an odd key that of
+     * Belay 0.2.0 (MD5 without read-ahead).
      */
     double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
         renewLease();

@@ -30,10 +30,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
      */
     private static final String SCATTERED_4K_OPTIONS = "-s 4k -S " + 4096 * 40507;
 
-    /**
-     * The read workloads must run first, while the test file still has its holes. The write
-     * workloads fill those holes.
-     */
+    /** The reads must run first, because the writes fill the holes in the test file. */
     private static final List<Workload> WORKLOADS =
             List.of(
                     new Workload("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
@@ -107,8 +104,8 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
     }
 
     /**
-     * Adds one cell to each row. A run with a single request measures the startup overhead, which
-     * is subtracted from the CPU time.
+     * Measures the workload on each block graph, and adds the result to that graph's row. A run
+     * with a single request measures the startup overhead, which is subtracted from the CPU time.
      */
     private static void measureWorkload(
             DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {

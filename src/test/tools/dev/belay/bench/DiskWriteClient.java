@@ -89,8 +89,7 @@ final class DiskWriteClient implements AutoCloseable {
 
     private static String request(Socket socket, String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
-        // A new buffered reader for each request loses no data. At most one reply is in flight, so
-        // the reader cannot buffer part of a later reply.
+        // Discarding the reader's buffer is safe, because at most one reply is in flight.
         var in =
                 new BufferedReader(
                         new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));

@@ -8,9 +8,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Measures how long requests stall when the Raft leader fails. The requests are writes to the Raft
- * log and renewals of a server's lease (its permission to run VMs). Each of the three Raft voters
- * has its own process and network namespace.
+ * Measures how long Raft log writes and lease renewals stall when the Raft leader fails. Each of
+ * the three voters has its own process and network namespace.
  */
 public final class ElectionStalls {
     public enum LeaderFault {

@@ -12,7 +12,7 @@ import java.util.List;
  * and after encryption is enabled. In the metric names, "readable" means unencrypted.
  */
 final class EncryptionCost {
-    /** Reports "closed" once all nodes have switched to encrypted traffic. */
+    /** This resource's "closed" field is true once all nodes use encrypted traffic. */
     private static final String ENCRYPTION_PATH = "/api/v1/cluster/encryption";
 
     private static final Duration SETTLE_TIME = Duration.ofSeconds(3);

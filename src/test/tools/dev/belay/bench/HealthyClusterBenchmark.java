@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Benchmarks a healthy cluster when it is idle, under CPU load, and starting up. {@link
- * MetricLabels} rewords the metric names for display.
+ * Benchmarks a healthy cluster when it is idle, under CPU load, and starting up. The terse metric
+ * names are keys, which {@link MetricLabels} maps to display text.
  */
 final class HealthyClusterBenchmark {
     private static final Duration SAMPLE_DURATION = Duration.ofSeconds(60);
@@ -56,9 +56,8 @@ final class HealthyClusterBenchmark {
 
     private static double cpuSeconds(long pid) {
         var stat = readFile("/proc/" + pid + "/stat");
-        // Field 2 is the program name, which may contain spaces. Split only the text that follows
-        // it. Indexes 11 and 12 then hold the user time and the system time (fields 14 and 15 in
-        // proc(5)).
+        // Skip the program name, which may contain spaces. Indexes 11 and 12 are then utime and
+        // stime (fields 14 and 15 in proc(5)).
         var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / CPU_TICKS_PER_SECOND;
     }

@@ -17,7 +17,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
  */
 final class HostLatencyMonitor implements AutoCloseable {
     /**
-     * Belay's timing guarantees assume that the host stays within this limit and {@link #MAX_WAIT}.
+     * Belay's timing guarantees assume that the host exceeds neither this limit nor {@link
+     * #MAX_WAIT}.
      */
     private static final Duration MAX_MEDIAN_FSYNC = Duration.ofMillis(20);
 

@@ -23,8 +23,8 @@ record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double spa
     private static final long DISK_BYTES = 2L * HOLE_COUNT * BLOCK_BYTES;
 
     /**
-     * The file is flushed in steps, because Belay would mistake a single long flush for a hung
-     * disk.
+     * The VM's disk file is flushed in steps, because Belay would mistake a single long flush for a
+     * hung disk.
      */
     private static final long FLUSH_INTERVAL_BYTES = 16 << 20;
 

@@ -9,10 +9,8 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * Formats the results of {@link LockstepCost} as a table or as JSON. The report labels each result
- * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
- *
- * @param failedMeasurementCount the number of checkpoint intervals that could not be measured
+ * Formats the results of {@link LockstepCost} as a table or as JSON. Each result is labeled with a
+ * protection level: SYSTEM for lockstep, and RESTART for a standalone VM.
  */
 record LockstepCostReport(List<Row> rows, int failedMeasurementCount) {
     private static final List<String> HEADER =
@@ -26,7 +24,7 @@ record LockstepCostReport(List<Row> rows, int failedMeasurementCount) {
                     "PAUSE",
                     "EARLY");
 
-    /** The clients' measurements: the latency of each reply and the throughput of each run. */
+    /** Holds one latency per reply and one throughput per run. */
     record Sample(List<Double> latenciesMillis, List<Double> repliesPerSecond) {
         private Sample merge(Sample other) {
             return new Sample(

@@ -5,8 +5,8 @@ import java.time.Instant;
 import java.util.OptionalDouble;
 
 /**
- * The faults that the benchmark injects into a lockstep VM's primary server, to make the secondary
- * take over.
+ * The faults that benchmarks inject into a lockstep VM's primary server, to make the secondary take
+ * over.
  */
 enum LockstepFault {
     QEMU_KILLED("primary's QEMU killed", Targets.IF_DETECTED_IMMEDIATELY) {

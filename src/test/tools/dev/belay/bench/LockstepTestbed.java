@@ -47,10 +47,8 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * Starts a cluster with a custom VM.
-     *
-     * @param createVm a function that creates a VM named {@link RestartTestbed#VM_NAME} and returns
-     *     its IP address
+     * {@code createVm} must create a VM named {@link RestartTestbed#VM_NAME} and return its IP
+     * address.
      */
     static LockstepTestbed startWithCustomVm(Function<Lab, String> createVm) {
         var lab = Lab.up(RestartTestbed.options());

@@ -71,7 +71,7 @@ final class MetricFormatter {
         return metric.meetsP99Target() ? "" : "P99 MISSED";
     }
 
-    /** Formats the metrics as JSON. The fields "bar" and "p99Bar" hold a metric's target values. */
+    /** The fields "bar" and "p99Bar" hold a metric's targets. */
     static String json(List<Metric> metrics) {
         var entries = JSON.createArrayNode();
         for (var metric : metrics) {

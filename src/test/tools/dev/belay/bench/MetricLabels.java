@@ -10,10 +10,7 @@ import java.util.Map;
  * identify the metrics in the JSON output.
  */
 final class MetricLabels {
-    /**
-     * Maps legacy phrases to their replacements. Order matters, because some phrases contain
-     * others.
-     */
+    /** Order matters, because some phrases contain others. */
     private static final List<Map.Entry<String, String>> REPLACEMENTS =
             List.of(
                     entry("a journal write", "cluster log write"),

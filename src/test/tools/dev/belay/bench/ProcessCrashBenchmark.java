@@ -12,8 +12,8 @@ import java.util.List;
  */
 final class ProcessCrashBenchmark {
     /**
-     * Longer than a lease. A VM cannot run past its server's lease, so a running VM then proves
-     * that the restarted node has renewed the lease.
+     * Longer than a lease, so a VM that is running after this time proves that the restarted node
+     * has renewed the lease.
      */
     private static final Duration OBSERVATION_TIME = Duration.ofMillis(4500);
 

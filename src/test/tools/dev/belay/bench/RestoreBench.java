@@ -145,7 +145,6 @@ final class RestoreBench implements Callable<Integer> {
         mapper.writeValue(file, manifest);
     }
 
-    /** Writes 1 GiB of data that compresses to half its size. */
     private static void writeHalfCompressibleGib(Path disk) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);

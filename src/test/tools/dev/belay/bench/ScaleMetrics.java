@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.ToDoubleFunction;
 
 /**
- * Converts the results of {@link ScaleBench} into metrics. Most metrics should grow at most
+ * Converts the results of {@link ScaleBench} into metrics, most of which should grow at most
  * linearly with the number of VMs. The metric names in this class are keys, which {@link
  * MetricLabels} maps to display text.
  */

@@ -99,12 +99,10 @@ final class ServerFailureBenchmark {
     }
 
     /**
-     * Makes the VM's server fail once. The restart time is recorded only if the server had the
-     * expected Raft role.
-     *
-     * <p>The results for a failed leader must include the loss of Pekko's shard coordinator. A
-     * server that became leader by chance might not host that coordinator, so its restart time
-     * cannot be added to those results.
+     * Makes the VM's server fail once, and records the restart time only if that server's Raft role
+     * matches {@code expectLeader}. A server that is leader by chance does not count as a leader
+     * measurement, because it might not host Pekko's shard coordinator, whose loss those
+     * measurements must include.
      */
     private static void measureRestart(
             RestartTestbed testbed,

@@ -271,7 +271,6 @@ final class VoterLab implements AutoCloseable {
         }
     }
 
-    /** Drops all packets to and from the voter. */
     void isolate(String name) {
         updateDropRules("add", name);
     }

@@ -12,7 +12,8 @@ import java.util.List;
 
 /**
  * A kind of request that benchmark clients send repeatedly to an application in the guest, such as
- * a web server or a database.
+ * a web server or a database. The descriptions keep their legacy wording, because they identify the
+ * metrics in the JSON output.
  */
 enum Workload {
     HTTP("http", "HTTP, 20 bytes", List.of(1, 8), guest -> WebClient.http(guest, WebPage.SMALL)),

@@ -19,6 +19,9 @@ import java.util.Optional;
  * Measures how much lockstep slows down real applications. The benchmark measures the same guest
  * first standalone (without lockstep) and then in lockstep, and optionally cuts the primary's
  * power. For comparison, it then measures lockstep in bare QEMU, without Belay.
+ *
+ * <p>Metric names identify results in the JSON output, and so keep their legacy wording. {@link
+ * MetricLabels} rewords them for display.
  */
 final class WorkloadRunner {
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
@@ -30,7 +33,6 @@ final class WorkloadRunner {
     private static final double SLOWDOWN_TARGET = 2;
     private static final double CLOCK_LAG_TARGET_MILLIS = 1000;
 
-    /** The number of web clients, and of database clients, during the power cut. */
     private static final int CLIENTS_PER_SERVICE = 4;
 
     /** How long the clients run before the power cut, and again after it. */

@@ -91,7 +91,8 @@ final class ArpProber implements AutoCloseable {
     }
 
     /**
-     * If the socket fails, a {@code blind} entry records that the guest is no longer being probed.
+     * If the socket fails, a {@code blind} entry in the test's history records that the guest is no
+     * longer being probed.
      */
     private void run() {
         try (var socket = new PacketSocket(interfaceIndex, PROBE_INTERVAL.dividedBy(4))) {

@@ -24,15 +24,12 @@ final class ChaosRun {
     private static final Duration PROTECTION_TIMEOUT = Duration.ofSeconds(120);
 
     /**
-     * The read timeout for a VM that reboots after a failure. Waiting longer would be useless,
-     * because a rebooted guest never replies on its old connections.
+     * The read timeout at level RESTART. Waiting longer would be useless, because a rebooted guest
+     * never replies on its old connections.
      */
     private static final Duration RESTART_LEVEL_READ_TIMEOUT = Duration.ofSeconds(10);
 
-    /**
-     * The read timeout for a lockstep VM, whose connections survive a failover. It is longer than
-     * any such failover.
-     */
+    /** Longer than any lockstep failover, because connections survive such a failover. */
     private static final Duration DEFAULT_READ_TIMEOUT = Duration.ofSeconds(60);
 
     /**

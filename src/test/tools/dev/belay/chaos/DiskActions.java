@@ -54,11 +54,10 @@ final class DiskActions {
     }
 
     /**
-     * Takes a snapshot and reverts to it. Each stage is recorded, so that the check for lost writes
-     * can ignore the writes that the revert discards.
-     *
-     * @return an action that records the end of the revert, or throws if the revert may still be in
-     *     progress
+     * Takes a snapshot, lets the guest write, and reverts to the snapshot. Each stage is recorded,
+     * so that the check for lost writes can ignore the writes that the revert discards.
+     * @return an action that records the last stage ("over"), or throws if the revert may still be
+     * in progress
      */
     TargetCluster.Action snapshotAndRevert(String vm) {
         if (!revertingVms.add(vm)) {

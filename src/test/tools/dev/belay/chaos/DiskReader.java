@@ -87,8 +87,8 @@ final class DiskReader {
     }
 
     /**
-     * Records how many lines the guest's disk had before this run, so that the history check
-     * ignores those lines.
+     * Adds a "had" entry to the run's history, with the number of lines that earlier runs wrote to
+     * the guest's disk. The check of the history then ignores those lines.
      */
     static void recordInitialLineCount(HistoryRecorder recorder, Guest guest) {
         try {

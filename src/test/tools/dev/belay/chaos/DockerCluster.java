@@ -22,10 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A cluster for chaos tests that consists of the containers in {@code
- * deployment/docker/compose.yaml}.
- */
+/** The containers in {@code deployment/docker/compose.yaml}, as a target for chaos tests. */
 final class DockerCluster implements TargetCluster {
     private static final Duration TIMEOUT = Duration.ofSeconds(180);
 

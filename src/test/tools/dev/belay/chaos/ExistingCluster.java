@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * Runs chaos tests against a user's own cluster. Only the VMs and servers in the {@link Scope} are
- * disrupted. A server is skipped while it runs any VM outside the scope.
+ * A user's own cluster as the target of a chaos test. Only the VMs and servers in the {@link Scope}
+ * are disrupted. No fault is injected into a server that runs a VM outside the scope.
  */
 final class ExistingCluster implements TargetCluster {
     private static final String API_PREFIX = "/api/v1";

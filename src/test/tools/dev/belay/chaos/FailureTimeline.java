@@ -30,15 +30,15 @@ final class FailureTimeline {
     private static final DateTimeFormatter TIME_FORMAT =
             DateTimeFormatter.ofPattern("HH:mm:ss.SSS").withZone(ZoneId.systemDefault());
 
-    /** The timeline omits stack frames. They can be found in the node's own log. */
     private static final String STACK_FRAME_PREFIX = "\tat ";
 
     private static final Pattern CLOCK_FAULT =
             Pattern.compile("kind=clock-(ahead|behind) on=(\\S+)");
 
     /**
-     * The history events that are copied unchanged. A fault starts with "begin" and ends with
-     * "off".
+     * The events that are copied unchanged from the run's history file. Each fault records "begin",
+     * then "on" (injected) or "refused", and finally "off" (undone) or "stuck". "lost" is a lost
+     * client connection.
      */
     private static final Set<String> VERBATIM_EVENTS =
             Set.of("begin", "on", "off", "refused", "stuck", "lost");

@@ -25,8 +25,8 @@ final class FaultInjector {
     }
 
     /**
-     * Returns the node that currently has the role. If no node has it, returns the VM's primary
-     * server. If the VM has no primary either, returns the first node.
+     * Returns the node that has the role. If there is none, falls back to the VM's primary server,
+     * and then to the first node.
      */
     String nodeWithRole(Role role, String vm) {
         var primary = vmField(vm, "primary");

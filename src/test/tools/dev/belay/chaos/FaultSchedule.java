@@ -29,10 +29,7 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
         }
     }
 
-    /**
-     * The VM state in which a fault should be injected. The injection waits up to ten seconds for
-     * that state.
-     */
+    /** The VM state that an injection waits for, up to ten seconds. {@code ANY} does not wait. */
     enum Trigger {
         ANY,
         FAILING_OVER,
@@ -41,8 +38,6 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
 
     /**
      * One scheduled fault.
-     *
-     * @param vmIndex the index of the affected VM
      * @param delay the time from the start of the round until the fault is injected
      * @param duration the time until the fault is undone
      */

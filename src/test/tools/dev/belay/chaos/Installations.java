@@ -21,7 +21,7 @@ import java.util.Map;
 final class Installations implements AutoCloseable {
     private static final String SCRIPT = "src/test/resources/installations.sh";
 
-    /** How long the update waits for all VMs to be protected again. */
+    /** How long {@code belay update} waits for all VMs to be protected again. */
     private static final String UPDATE_TIMEOUT_SECONDS = "120";
 
     private final Path directory;
@@ -59,8 +59,7 @@ final class Installations implements AutoCloseable {
     }
 
     /**
-     * Updates or rolls back a node, by running {@code belay update} on it.
-     *
+     * Runs {@code belay update} on a node to switch it to the other version.
      * @throws LabException if the command fails or a VM does not regain its protection
      */
     void switchVersion(Lab lab, String node) {

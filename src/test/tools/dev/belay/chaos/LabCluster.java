@@ -162,8 +162,8 @@ final class LabCluster implements TargetCluster {
             }
             var testGuests =
                     VMS.stream()
-                            // When testing updates, skip VMs with the disk option fastPath. The
-                            // previous release does not support that option.
+                            // An update test runs the previous release, which lacks the disk option
+                            // fastPath.
                             .filter(vm -> !vm.fastPath() || installations.isEmpty())
                             .map(vm -> lab.createVm(vm.withBootTimeout(TIMEOUT)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
@@ -239,8 +239,8 @@ final class LabCluster implements TargetCluster {
     @Override
     public Action takeOutOfService(String server) {
         var undo = inject(FaultKind.POWER_LOSS, "", server);
-        // Wait until the server is fenced. An unfenced server could still be assigned a VM, and
-        // that VM would be stuck until the server returns (safety.md 20).
+        // Until it is fenced, the server could be assigned a VM, which would be stuck until the
+        // server returns (safety.md 20).
         if (!StoppableWaiter.awaitEvenIfRunStopped(TIMEOUT, () -> isFenced(server))) {
             throw new LabException(server + " was not fenced after its power cut");
         }
@@ -326,7 +326,7 @@ final class LabCluster implements TargetCluster {
             case UPLINK_DOWN -> failComponent(node, ComponentFault.UPLINK_CARRIER);
             case UPLINK_BLACKHOLE -> failComponent(node, ComponentFault.UPLINK_SILENT);
             case UPDATE_NODE -> {
-                // Wait for all nodes, because an update is rejected while any node is down.
+                // An update is rejected while any node is down.
                 boolean _ =
                         StoppableWaiter.awaitEvenIfRunStopped(
                                 READY_TIMEOUT, () -> lab.status().isReady());

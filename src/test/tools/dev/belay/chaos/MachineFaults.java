@@ -14,8 +14,7 @@ final class MachineFaults {
 
     /**
      * Defines a shell function that finds processes by name and arguments. It skips the watchdog
-     * ({@code belay-leash}), which would also match because its arguments include QEMU's command
-     * line.
+     * ({@code belay-leash}), whose arguments include QEMU's command line.
      */
     private static final String FIND_PROGRAMS_SCRIPT =
             """

@@ -30,8 +30,8 @@ final class PacketSocket implements AutoCloseable {
                             .putShort(Short.reverseBytes(ETH_P_ARP))
                             .putInt(interfaceIndex)
                             .clear());
-            // Replies to ArpProber are addressed to its made-up MAC addresses. The interface
-            // receives such frames only in promiscuous mode.
+            // Promiscuous mode is needed to receive the replies to ArpProber's made-up MAC
+            // addresses.
             socket.setOption(
                     SOL_PACKET,
                     PACKET_ADD_MEMBERSHIP,

@@ -82,8 +82,8 @@ final class RoundRunner {
     }
 
     /**
-     * Injects one fault and undoes it. The history records "begin", then "on" (injected) or
-     * "refused", and finally "off" (undone) or "stuck".
+     * Injects a fault and later undoes it. The run's history records "begin", then "on" (injected)
+     * or "refused", and finally "off" (undone) or "stuck".
      */
     private void injectAndUndo(ScheduledFault fault, long roundStartNanos) {
         var vm = vms.get(fault.vmIndex());
@@ -116,10 +116,7 @@ final class RoundRunner {
         }
     }
 
-    /**
-     * Returns the node that has the role. The lookup is retried, because the API can be unavailable
-     * during a leader election.
-     */
+    /** Retries the lookup, because the API can be unavailable during a leader election. */
     private String awaitNodeWithRole(FaultSchedule.Role role, String vm) {
         var node = new AtomicReference<>("");
         waiter.await(
@@ -197,8 +194,8 @@ final class RoundRunner {
     }
 
     private boolean awaitRecovery() {
-        // Overlapping faults may have left a node powered off. This call is inside the loop,
-        // because delayed fencing can power a node off again.
+        // Overlapping faults may have left a node powered off. The loop repeats this call, because
+        // delayed fencing can power a node off again.
         cluster.powerOnAllNodes();
         var fencingWindow = cluster.allowedFencingWindow();
         for (long attemptsLeft = fencingWindow.dividedBy(POWER_ON_INTERVAL);

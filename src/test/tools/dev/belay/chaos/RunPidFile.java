@@ -49,7 +49,7 @@ final class RunPidFile implements AutoCloseable {
         }
     }
 
-    /** Returns the PID together with the start time, because PIDs are reused. */
+    /** Returns the PID and the start time. A PID alone is ambiguous, because PIDs are reused. */
     private static String identityOf(ProcessHandle process) {
         return process.pid() + " " + process.info().startInstant().orElseThrow();
     }

@@ -101,9 +101,9 @@ interface TargetCluster extends AutoCloseable {
     void powerOnAllNodes();
 
     /**
-     * Returns the period after a fault in which fencing (powering off) a server is acceptable. If a
-     * server is fenced within this period, the chaos run powers it on again. A server that is
-     * fenced later stays off, so that the run's final check reports it.
+     * Returns the period after a fault in which the cluster may fence (power off) a server. The
+     * chaos run powers such a server on again. A server fenced later stays off, so that the final
+     * check reports it.
      */
     default Duration allowedFencingWindow() {
         return Duration.ZERO;

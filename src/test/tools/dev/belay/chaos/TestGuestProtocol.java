@@ -47,7 +47,7 @@ final class TestGuestProtocol implements GuestProtocol {
 
         @Override
         public String request(String text) throws IOException {
-            // The guest sends its boot ID as soon as a client connects.
+            // The boot ID service needs no request: it replies as soon as a client connects.
             if (workload != Workload.READ_BOOT_ID) {
                 socket.getOutputStream().write((text + "\n").getBytes(StandardCharsets.US_ASCII));
             }

@@ -14,7 +14,6 @@ import java.util.concurrent.ConcurrentHashMap;
 final class VmStatusPoller implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-    /** A VM's reported status, and when it was first seen. */
     record Status(String state, String protection, long firstSeenNanos) {
         boolean isProtected() {
             return protection.equals("PROTECTED");
@@ -85,7 +84,7 @@ final class VmStatusPoller implements AutoCloseable {
         }
     }
 
-    /** Discards the known statuses, so that queries reflect only later polls. */
+    /** Discards the known statuses, so that only later polls count. */
     void reset() {
         latestByVm.clear();
     }

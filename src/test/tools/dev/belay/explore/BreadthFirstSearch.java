@@ -63,7 +63,6 @@ final class BreadthFirstSearch {
         return run(config, InitialState.RUNNING, maxFaultsPerPath);
     }
 
-    /** Runs the search, with the given maximum number of faults on each path. */
     Result run(WorldConfig config, InitialState initialState, int maxFaultsPerPath) {
         var world = new World(config, false);
         var stepper = new Stepper(world, setupSteps);

@@ -83,7 +83,6 @@ final class CounterexampleSearch {
         return Arrays.stream(Rule.values()).filter(Rule::appliesToMirrors).toList();
     }
 
-    /** Returns the rules whose lowest applicable protection level is {@code level}. */
     static List<Rule> rulesIntroducedAt(ProtectionLevel level) {
         return Arrays.stream(Rule.values()).filter(rule -> rule.minLevel() == level).toList();
     }

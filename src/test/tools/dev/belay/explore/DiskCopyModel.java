@@ -47,10 +47,10 @@ final class DiskCopyModel {
 
     /**
      * One server's copy of a disk.
-     *
      * @param guestView the contents that the guest sees
-     * @param base the contents without the overlay. On a secondary, {@code base} is ahead of {@code
-     *     guestView} during lockstep. After a takeover, {@code guestView} is ahead.
+     * @param base the contents without the overlay. During lockstep, a secondary's {@code base}
+     * receives writes before its {@code guestView}. After a takeover, only {@code guestView}
+     * receives them until the overlay is merged.
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 
@@ -234,7 +234,6 @@ final class DiskCopyModel {
         return copyOn(server, vm).guestView().stale();
     }
 
-    /** Returns whether any complete copy has all acknowledged writes. */
     boolean hasUpToDateCopy(int vm) {
         for (int server = 0; server < copies.length; server++) {
             var copy = copyOn(server, vm);

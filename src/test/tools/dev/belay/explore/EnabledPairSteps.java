@@ -43,8 +43,8 @@ final class EnabledPairSteps {
     }
 
     /**
-     * Returns the faults. A {@code CHECK_REPLICATION} step reports a spurious connection failure if
-     * the step's third argument is 1.
+     * Returns the steps that inject faults. A {@code CHECK_REPLICATION} step reports a spurious
+     * connection failure if the step's third argument is 1.
      */
     static List<Step> faultSteps(World world) {
         var steps = new ArrayList<Step>();
@@ -55,9 +55,8 @@ final class EnabledPairSteps {
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 steps.add(Step.of(Verb.CHECK_REPLICATION, server.index, i, 1));
             }
-            // Try to cut a pair off from the quorum while its two servers stay connected to each
-            // other. This needs a third server. Otherwise the pair's two servers are a quorum
-            // themselves.
+            // Cut a pair off from the quorum while its servers stay connected to each other. In a
+            // cluster with only two servers, those two would form a quorum themselves.
             if (world.servers.length > 2) {
                 steps.add(Step.of(Verb.PARTITION, server.nodeIndex()));
                 steps.add(Step.of(Verb.PARTITION, server.nodeIndex(), 1));

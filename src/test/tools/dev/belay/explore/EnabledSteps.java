@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Lists the steps that the exhaustive search tries in a given state. The list omits requests that
- * cannot change anything. It also omits message loss, which is equivalent to never delivering the
- * message.
+ * Lists the steps that the model checker's exhaustive search tries in a given state. The list omits
+ * requests that cannot change anything. It also omits message loss, which is equivalent to never
+ * delivering the message.
  *
  * <p>{@link Verb} documents each step and its arguments a, b and c. In general, the leading
  * arguments select the target, and the last argument selects the outcome, where 0 is success. Node
@@ -258,8 +258,8 @@ final class EnabledSteps {
             for (int direction = 1; direction <= 3 && node > 0; direction++) {
                 add(Verb.DISCONNECT, node, direction);
             }
-            // Try only the two dangerous kinds of drift. A slow clock on a server prolongs the
-            // server's lease. A fast clock on node 0 shortens the wait for that lease to expire.
+            // Only two kinds of drift are dangerous: a slow clock on a server prolongs its lease,
+            // and a fast clock on the witness shortens the wait for that lease to expire.
             add(Verb.DRIFT_CLOCK, node, node == 0 ? 1 : -1);
         }
         for (var server : world.servers) {

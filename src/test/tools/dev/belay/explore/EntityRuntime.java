@@ -47,7 +47,7 @@ final class EntityRuntime {
         DELAYED
     }
 
-    /** Used for timers that last an hour in production. */
+    /** Stands in for delays that last an hour in production. */
     private static final Duration LONG_TIMER = Duration.ofMinutes(1);
 
     /** How long a server must be unreachable before its fence agent is called. */
@@ -163,10 +163,8 @@ final class EntityRuntime {
     }
 
     /**
-     * Deliberately lets the wrong replica of a pair continue without its peer. If {@link
-     * Rule#SINGLE_WINNER} is disabled, this applies to the replica that was not chosen to continue.
-     * If {@link Rule#LOCKSTEP_BEFORE_PROMOTION} is disabled, it applies to a secondary that never
-     * reached lockstep.
+     * Lets the wrong replica of a pair go solo (continue without its peer): either the replica that
+     * lost the failover decision, or a secondary that never reached lockstep.
      */
     private void promoteWrongReplicaIfRuleDisabled(EntityInstance entity, Object event) {
         switch (event) {

@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Removes diagnostic details from VM and server states, so that the model checker treats states
- * with the same behavior as equal.
+ * Turns VM and server states into keys without diagnostic details, so that the model checker treats
+ * states with the same behavior as equal.
  */
 final class EntityStateKeys {
     private EntityStateKeys() {}
@@ -45,7 +45,6 @@ final class EntityStateKeys {
         };
     }
 
-    /** Returns the state with additional servers marked as having up-to-date disk copies. */
     static VmState withExtraUpToDateServers(VmState.Present state, Set<ServerName> extraServers) {
         var vm = state.vm();
         var servers = new HashSet<>(vm.upToDateServers());

@@ -29,7 +29,6 @@ import picocli.CommandLine.TypeConversionException;
             "status 1. See docs/developer/explorer.md."
         })
 public final class ExploreCommand implements Callable<Integer> {
-    /** Accepts only the protection levels that the explorer models. */
     static final class LevelConverter implements ITypeConverter<ProtectionLevel> {
         @Override
         public ProtectionLevel convert(String text) {

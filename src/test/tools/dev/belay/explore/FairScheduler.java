@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Advances a simulated cluster without injecting faults. A round lasts one tick. In each round,
- * every component that has not failed takes its steps in a fixed order. See {@link Verb} for the
- * steps.
+ * Advances a simulated cluster without injecting faults. In each round (one tick), every working
+ * component takes its steps in a fixed order. Of the {@link Verb}s, STOP, RECOVER and RETRY act on
+ * an entity (the actor of a VM or server), RENEW renews a lease, and ARM enables failover.
  */
 final class FairScheduler {
     /**
@@ -32,8 +32,8 @@ final class FairScheduler {
     private static final int MAX_CONVERGENCE_ROUNDS = 400;
 
     /**
-     * The detection time is multiplied by this factor if only the node process has crashed. The
-     * longer wait lets the process restart.
+     * {@link #detectionTicks} is multiplied by this factor if only the node process has crashed.
+     * The longer wait lets the process restart.
      */
     private static final int RESTART_GRACE_FACTOR = 5;
 
@@ -94,10 +94,7 @@ final class FairScheduler {
         }
     }
 
-    /**
-     * Returns whether the server has begun or completed a graceful shutdown. Such a server needs a
-     * reboot to rejoin.
-     */
+    /** A server that has begun a graceful shutdown needs a reboot to rejoin. */
     static boolean hasBegunShutdown(ServerModel server) {
         return server.incarnationState instanceof IncarnationState.Leaving
                 || server.incarnationState instanceof IncarnationState.FinalCleanup
@@ -109,7 +106,6 @@ final class FairScheduler {
                 && registered.failures().quarantined();
     }
 
-    /** Starts all nodes, and creates and starts every VM. */
     void startNodesAndVms() {
         repairAllFaults();
         for (int round = 0; round < 4; round++) {
@@ -231,7 +227,6 @@ final class FairScheduler {
                 && !server.hypervisor.qemus.isEmpty();
     }
 
-    /** Lets each replica check its peer, and lets each guest write to its disk. */
     private void stepPairs() {
         for (var server : world.servers) {
             for (int vm = 0; vm < world.config.vms().size(); vm++) {

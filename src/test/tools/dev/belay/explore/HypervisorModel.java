@@ -152,7 +152,8 @@ final class HypervisorModel {
      *     partial state behind
      */
     void complete(World world, PendingWork work, int outcome) {
-        // Sync and GoSolo have several stages, and stay pending until their last stage completes.
+        // Sync and GoSolo (continue without the peer) stay pending until their last stage
+        // completes.
         if (!(work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo)) {
             server.pendingWork.remove(work);
         }
@@ -297,9 +298,7 @@ final class HypervisorModel {
         return false;
     }
 
-    /**
-     * Prepares the local disk copy for booting. Returns false if the copy is incomplete or missing.
-     */
+    /** Returns false if the local disk copy is incomplete or missing. */
     private boolean tryPrepareDisk(World world, ReplicaId replicaId, DiskHistory history) {
         if (!server.config.hasPairs()) {
             return true;

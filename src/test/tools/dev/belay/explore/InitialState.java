@@ -6,8 +6,8 @@ import dev.belay.explore.Step.Verb;
 import java.util.List;
 
 /**
- * The states from which the model checker's exhaustive search can start. The labels are the values
- * of {@code --from}.
+ * The states from which the model checker's exhaustive search can start. A constant's first
+ * argument is its name in the command-line option {@code --from}.
  */
 enum InitialState {
     /** Every VM is running. Lockstep VMs have a synced secondary. */
@@ -36,6 +36,7 @@ enum InitialState {
         this.description = description;
     }
 
+    /** Returns a clause that describes the VM in this state. */
     String description() {
         return description;
     }

@@ -96,7 +96,7 @@ final class Invariants {
     }
 
     /**
-     * Checks that a disk copy is complete if the journal lists it as up to date. A VM cannot start
+     * Checks that a disk copy that is listed as up to date is complete, because a VM cannot start
      * from an incomplete copy.
      */
     private static void checkCopyIsComplete(World world, int serverIndex, int vmIndex) {
@@ -119,8 +119,8 @@ final class Invariants {
     }
 
     /**
-     * Checks that this replica may send output. Either it or its connected lockstep peer must have
-     * the VM's current replica ID.
+     * Checks that this replica may send output ("be heard"). Either it or its connected lockstep
+     * peer must have the VM's current replica ID, and thus the right to run.
      */
     static void checkOutputAllowed(World world, ServerModel server, QemuModel qemu) {
         var state = world.journal.vmState(world.config.vmIndex(qemu.replicaId().vm()));

@@ -91,8 +91,8 @@ final class JournalModel {
     }
 
     /**
-     * Returns the VM's state as its entity sees it. If a safety mechanism such as {@link
-     * Rule#MARK_LOSER_DISK_OUTDATED} is disabled, some stale disk copies are marked as up to date.
+     * Returns the VM's state as its entity sees it. If a {@link Rule} is disabled, stale disk
+     * copies may be marked as up to date.
      */
     VmState stateSeenByEntity(int vmIndex, VmState state) {
         var staleServers = serversWronglyUpToDate.get(vmIndex);
@@ -101,6 +101,7 @@ final class JournalModel {
                 : EntityStateKeys.withExtraUpToDateServers(present, staleServers);
     }
 
+    /** {@code SoloGranted} lets one replica of a pair continue without the other (the loser). */
     private void trackStaleCopies(int vmIndex, VmState before, VmEvent event) {
         var rule =
                 event instanceof VmEvent.SoloGranted

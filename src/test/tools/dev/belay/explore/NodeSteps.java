@@ -20,9 +20,8 @@ final class NodeSteps {
     }
 
     /**
-     * Applies a step to node {@code a}. For {@code POWER_OFF} and {@code POWER_ON}, {@code a} is a
-     * server index instead. For {@code PARTITION}, {@code b == 1} leaves the node connected to both
-     * partitions.
+     * Applies a step to node {@code a}, or for POWER_OFF and POWER_ON to server {@code a}. For
+     * PARTITION, {@code b == 1} leaves the node connected to both partitions.
      */
     boolean applyNodeStep(Step step) {
         int targetIndex = step.a();
@@ -121,7 +120,8 @@ final class NodeSteps {
     }
 
     /**
-     * Applies a step to the processes on server {@code a}, where {@code b} is the index of a QEMU.
+     * Applies a step to server {@code a} or to its QEMU process with index {@code b}. The STOP and
+     * CONTINUE verbs simulate SIGSTOP and SIGCONT.
      */
     boolean applyProcessStep(Step step) {
         var server = world.servers[step.a()];

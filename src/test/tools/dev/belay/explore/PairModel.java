@@ -172,7 +172,6 @@ final class PairModel {
         world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vmIndex);
     }
 
-    /** Returns the index of the server whose disk the guest uses. */
     private int diskServerIndex(QemuModel qemu) {
         return qemu.role() instanceof QemuRole.BorrowingDisks
                 ? peerServer(qemu).index
@@ -477,8 +476,8 @@ final class PairModel {
     }
 
     /**
-     * Simulates a bug if {@link Rule#MARK_FAILED_DISK_OUTDATED_FIRST} is disabled: the guest
-     * switches to its mirror without waiting for the journal.
+     * If {@link Rule#MARK_FAILED_DISK_OUTDATED_FIRST} is disabled, the guest wrongly switches to
+     * its mirror without waiting for the journal.
      */
     void onDiskFailure(QemuModel qemu) {
         if (qemu.role() instanceof QemuRole.Mirrored

@@ -27,10 +27,7 @@ sealed interface PendingWork {
     /** Runs on the secondary's server, and reports when the sync has completed. */
     record AwaitSync(ReplicaId replicaId, ReplicaId primary) implements PendingWork {}
 
-    /**
-     * Copies a VM to a second server in several stages. The purpose is lockstep, disk mirroring or
-     * migration.
-     */
+    /** Copies a VM to a second server in several stages. */
     record Sync(ReplicaId replicaId, ReplicaId secondary, PairPurpose purpose, boolean started)
             implements PendingWork {
         Sync asStarted() {
@@ -65,8 +62,8 @@ sealed interface PendingWork {
     }
 
     /**
-     * Makes a replica continue without its peer, the {@code loser}. A secondary needs a second
-     * stage to merge its overlay files into its disks.
+     * Makes a replica continue without its peer ({@code loser}). If the replica is a secondary, it
+     * then needs a further step to merge its overlay files into its disks.
      */
     record GoSolo(ReplicaId replicaId, ReplicaId loser) implements PendingWork {}
 
@@ -76,6 +73,5 @@ sealed interface PendingWork {
     /** Undoes a sync that an earlier node process left unfinished. */
     record UndoSync(ReplicaId replicaId) implements PendingWork {}
 
-    /** Delivers an input to the replica's state machine. */
     record NotifyReplica(ReplicaInput input) implements PendingWork {}
 }

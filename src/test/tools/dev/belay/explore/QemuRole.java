@@ -14,7 +14,7 @@ import java.util.Optional;
 sealed interface QemuRole {
     record Alone() implements QemuRole {}
 
-    /** The guest keeps running while it is copied to the secondary. */
+    /** A guest that keeps running while it is copied to the secondary. */
     record SyncSource(ReplicaId secondary) implements QemuRole {}
 
     record UnconfirmedPrimary(ReplicaId secondary) implements QemuRole {}
@@ -54,7 +54,10 @@ sealed interface QemuRole {
      */
     record BorrowingDisks(ReplicaId diskLender, boolean disconnected) implements QemuRole {}
 
-    /** The guest has migrated to the server whose disks it borrowed, and never resumes here. */
+    /**
+     * A QEMU whose guest has migrated to the server that lent it disks. The guest never resumes in
+     * this QEMU.
+     */
     record MigratedToDiskLender(ReplicaId diskLender) implements QemuRole {}
 
     /**

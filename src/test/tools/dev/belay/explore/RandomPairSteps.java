@@ -12,7 +12,7 @@ final class RandomPairSteps {
     private final World world;
     private final RandomGenerator random;
 
-    /** A possible fault is injected with probability 1 / faultRarity. */
+    /** Each opportunity to inject a fault is taken with probability 1 / faultRarity. */
     private final int faultRarity;
 
     RandomPairSteps(World world, RandomGenerator random, int faultRarity) {
@@ -40,13 +40,14 @@ final class RandomPairSteps {
         return random.nextInt(faultRarity) == 0 ? randomFault() : Optional.empty();
     }
 
+    /** Returns 1 for a lost heartbeat, 2 for a delayed lockstep confirmation, or 0 for no fault. */
     private static int heartbeatFault(int roll) {
         return roll == 0 ? 1 : roll == 1 ? 2 : 0;
     }
 
     /**
-     * Decides at random whether to postpone a sync or takeover, because both are slow on real
-     * servers.
+     * Decides at random whether to postpone a sync or a takeover ({@code GoSolo}), because both are
+     * slow on real servers.
      */
     boolean shouldDelay(PendingWork work) {
         return (work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo)

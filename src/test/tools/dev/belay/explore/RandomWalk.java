@@ -19,12 +19,7 @@ import java.util.random.RandomGeneratorFactory;
  * again. See {@link Verb} for the steps.
  */
 final class RandomWalk {
-    /**
-     * An invariant violation.
-     *
-     * @param steps all steps up to the violation
-     * @param occurredAfterFaultPhase whether it occurred after the fault phase
-     */
+    /** An invariant violation and the steps that led to it. */
     record Violation(String message, List<Step> steps, boolean occurredAfterFaultPhase) {}
 
     private final WorldConfig config;
@@ -56,7 +51,9 @@ final class RandomWalk {
         return List.copyOf(stepper.takenSteps);
     }
 
-    /** Returns the observed entity transitions, as {@code state -event-> state}. */
+    /**
+     * Returns the observed transitions of the sharded entities, as {@code state -event-> state}.
+     */
     Set<String> transitions() {
         return transitions;
     }
@@ -94,7 +91,6 @@ final class RandomWalk {
         }
     }
 
-    /** Checks that all VMs recover when one server is powered off permanently. */
     private void checkPermanentServerLoss(FairScheduler scheduler) {
         int server = random.nextInt(serverCount());
         scheduler.fenceAgentBehavior =
@@ -104,7 +100,10 @@ final class RandomWalk {
         scheduler.converge(() -> {});
     }
 
-    /** Runs normal rounds, but randomly delays, duplicates, drops or fails their steps. */
+    /**
+     * Runs the {@link FairScheduler}'s rounds, but randomly delays, duplicates, drops or fails
+     * their steps.
+     */
     private void runDisturbedRounds(FairScheduler scheduler, int stepCount) {
         var deliveryTicks = new HashMap<Integer, Integer>();
         scheduler.stepFilter = step -> injectStepsAndFilter(deliveryTicks, step);
@@ -315,7 +314,6 @@ final class RandomWalk {
                 random.nextInt(entity.timers.size()));
     }
 
-    /** Returns a step that undoes a fault. */
     private Optional<Step> repairStep() {
         int node = random.nextInt(world.jvmStates.length);
         int server = random.nextInt(serverCount());
@@ -421,8 +419,7 @@ final class RandomWalk {
     }
 
     /**
-     * Returns a step that detects a server that really is unreachable, or empty if there is no such
-     * server.
+     * Returns a step that correctly reports a server as unreachable, or empty if all are reachable.
      */
     private Optional<Step> failureDetectionStep() {
         for (var server : world.servers) {

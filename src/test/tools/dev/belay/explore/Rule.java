@@ -39,7 +39,7 @@ public enum Rule {
     REATTACH_KEEPS_DEADLINE("ADOPTION_EXTENDS_NOTHING", "9"),
     /** The packet filter passes guest output without a valid lease. */
     PACKET_FILTER("GATE", "10"),
-    /** A start skips the lease check and sets a new watchdog deadline. */
+    /** A replica starts without a lease check, and gets a new watchdog deadline. */
     LEASE_BEFORE_START("LEASE_BEFORE_START", "11"),
     /** The node accepts start commands for any incarnation. */
     START_CHECKS_INCARNATION("RIGHT_INCARNATION", "1, 11"),
@@ -47,7 +47,7 @@ public enum Rule {
     WAIT_FOR_LEASE_EXPIRY("WAIT_FOR_THE_LEASE", "13"),
     /** The wait for a lease to expire omits the margin for clock drift. */
     CLOCK_DRIFT_MARGIN("MARGIN", "13"),
-    /** Fencing waits for the deciding node's lease duration, instead of the fenced server's. */
+    /** The node that fences a server waits for its own lease duration, instead of that server's. */
     USE_FENCED_SERVER_LEASE_DURATION("TERMS_OF_THE_SERVER", "13"),
     /** The wait for lease expiry starts before the suspicion of a server is committed. */
     COMMIT_SUSPICION_BEFORE_WAIT("WAIT_FROM_THE_COMMIT", "13"),
@@ -73,7 +73,7 @@ public enum Rule {
      * exits.
      */
     PERSIST_EPOCH_FLOOR("FLOOR_ON_DISK", "19"),
-    /** A node process that restarts forgets that it has cleaned up its incarnation. */
+    /** The record that an incarnation was cleaned up is lost when the node process exits. */
     PERSIST_CLEANUP("CLEAN_ON_DISK", "1"),
     /** A node reports its cleanup as complete before it has terminated all replicas. */
     FINISH_CLEANUP_BEFORE_REPORT("CLEAN_BEFORE_SUCCESSION", "1"),
@@ -98,7 +98,7 @@ public enum Rule {
     OUTDATED_DISK_STAYS_UNUSED("OWN_DISK_STAYS_OUT", "2", ProtectionLevel.COMPONENT),
     /** Lockstep is reported before the secondary's disks are synced. */
     DISK_SYNC_BEFORE_LOCKSTEP("LEG_IN_AFTER_SYNC", "2, 22", ProtectionLevel.SYSTEM),
-    /** The VM's entity lets both replicas of a pair continue alone. */
+    /** The VM's supervisor lets both replicas of a pair continue alone. */
     SINGLE_WINNER("ONE_GOES_ON", "5", ProtectionLevel.SYSTEM),
     /** The loser's disk copy still counts as up to date. */
     MARK_LOSER_DISK_OUTDATED("WINNERS_LEG_ONLY", "5", ProtectionLevel.SYSTEM),
@@ -128,7 +128,7 @@ public enum Rule {
     LOCKSTEP_BEFORE_PROMOTION("LOCKSTEP_BEFORE_PROMOTION", "22", ProtectionLevel.SYSTEM),
     /** The secondary confirms lockstep without checking. */
     SECONDARY_VERIFIES_LOCKSTEP("SEEN_AT_BOTH", "22", ProtectionLevel.SYSTEM),
-    /** A primary releases IPv6 traffic, which COLO does not buffer. */
+    /** A primary sends IPv6 traffic, which bypasses COLO's buffer. */
     ONLY_IPV4("ONLY_IPV4", "23", ProtectionLevel.SYSTEM),
     /**
      * A loser is terminated without blocking its output first, so COLO releases its buffered

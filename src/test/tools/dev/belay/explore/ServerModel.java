@@ -126,7 +126,7 @@ final class ServerModel {
         return new ServerModel(this);
     }
 
-    /** Returns this server's index among all nodes. Node 0 is not a server. */
+    /** Returns this server's index among all nodes. Node 0 is the witness. */
     int nodeIndex() {
         return index + 1;
     }
@@ -186,9 +186,8 @@ final class ServerModel {
         incarnationState =
                 new IncarnationState.Reattaching(
                         savedIncarnation, savedCleanedUp, savedBootCount != bootCount);
-        // The saved incarnation is not reused if the lease duration changed. The journal still
-        // records the old duration, so fencing might not wait long enough for the new lease to
-        // expire.
+        // The saved incarnation cannot be reused if the lease duration has changed: the journal
+        // holds the old duration, so fencing might not wait for the new lease to expire.
         boolean canReuseIncarnation =
                 savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
         leasedIncarnation = canReuseIncarnation ? savedIncarnation : Incarnation.NONE;
@@ -252,7 +251,6 @@ final class ServerModel {
         }
     }
 
-    /** Handles a command, or drops it if the server's current incarnation does not accept it. */
     void onCommand(World world, VmAction.ReplicaCommand command) {
         if (IncarnationStateMachine.acceptsCommand(incarnationState, command)
                 || (command instanceof VmAction.StartReplica
@@ -498,7 +496,7 @@ final class ServerModel {
 
     /**
      * Returns a value for recognizing states that the explorer has already visited. Times are
-     * relative to the clock.
+     * relative to this server's current tick.
      */
     List<Object> stateKey(World world) {
         int clock = clock(world);

@@ -117,7 +117,7 @@ record Step(Verb verb, int a, int b, int c) {
         REPORT_MEMORY_HEALTH("memory-is"),
         /**
          * An operator sets the lease duration of server {@code a}, effective when its node process
-         * restarts. {@code b} is 1 for the longer lease, or 0 for the default.
+         * restarts. {@code b} is 0 for the default lease, or 1 for a longer lease.
          */
         SET_LEASE_DURATION("lease-is"),
         /** An operator disables automatic failover, until {@link #ARM}. */
@@ -126,8 +126,9 @@ record Step(Verb verb, int a, int b, int c) {
         /** An operator sends request {@code b} for VM {@code a}; see {@link VmRequestKind}. */
         REQUEST("request"),
         /**
-         * Server {@code a} checks the peer heartbeat of VM {@code b}. {@code c} is 1 if the
-         * heartbeat is lost, or 2 if the peer's confirmation of lockstep is delayed.
+         * Server {@code a} checks for a heartbeat from the other replica (peer) of VM {@code b}.
+         * {@code c} is 1 if the heartbeat is lost, or 2 if the peer's confirmation of lockstep is
+         * delayed.
          */
         CHECK_HEARTBEAT("listen"),
         /**
@@ -145,7 +146,7 @@ record Step(Verb verb, int a, int b, int c) {
         RESTORE_LINK("mend-wire"),
         /**
          * Node {@code a} moves to an isolated network partition, until {@link #RECONNECT}. If
-         * {@code b} is 1, the node belongs to both partitions.
+         * {@code b} is 1, the node also stays in the main partition.
          */
         PARTITION("island"),
         /**
@@ -159,7 +160,6 @@ record Step(Verb verb, int a, int b, int c) {
             this.label = label;
         }
 
-        /** Returns the verb with this label, ignoring case and treating underscores as hyphens. */
         static Verb parse(String text) {
             return Arrays.stream(values())
                     .filter(verb -> verb.label.equalsIgnoreCase(text.replace('_', '-')))

@@ -56,9 +56,7 @@ final class Stepper {
         return true;
     }
 
-    /**
-     * Deletes the disks of deleted VMs, so that a VM recreated under the same name gets new disks.
-     */
+    /** Ensures that a VM recreated under the same name gets new disks. */
     private void deleteDisksOfAbsentVms() {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
             if (world.journal.vmState(vm) instanceof VmState.Absent) {
@@ -149,8 +147,7 @@ final class Stepper {
     }
 
     /**
-     * Checks the heartbeats between all replicas. Making this part of the tick reduces the
-     * interleavings that the search must explore.
+     * Heartbeats are checked as part of the tick, so that there are fewer interleavings to explore.
      */
     private void checkAllHeartbeats() {
         for (var server : world.servers) {
@@ -280,7 +277,6 @@ final class Stepper {
 
     // Servers
 
-    /** Applies a step to a server or its entity. */
     private boolean applyServerStep(Step step) {
         return switch (step.verb()) {
             case REQUEST_JOIN -> {
@@ -409,9 +405,9 @@ final class Stepper {
     }
 
     /**
-     * Completes a call with the given outcome: 0 for success, 2 for a false confirmation, and
-     * anything else for a failure. If {@link Rule#VERIFY_POWER_OFF} is disabled, the agent confirms
-     * before the power is actually off.
+     * Completes a fence agent call with the given outcome: 0 for success, 2 for a false
+     * confirmation, and anything else for a failure. If {@link Rule#VERIFY_POWER_OFF} is disabled,
+     * the agent confirms before the power is actually off.
      */
     private boolean completeFenceAgentCall(int callIndex, int outcome) {
         if (world.fenceAgentCalls.size() <= callIndex) {

@@ -8,15 +8,14 @@ import java.util.function.Consumer;
 
 /**
  * A replayable simulation run. Its text form is a configuration header followed by the steps, all
- * separated by semicolons or newlines. A step is a verb with up to three numeric arguments, which
- * {@link Step.Verb} explains. Node 0 is the witness, so server {@code i} is node {@code i + 1}.
- *
+ * separated by semicolons or newlines. A step is a {@link Step.Verb} with up to three numeric
+ * arguments: a, b and c. Node 0 is the witness, so server {@code i} is node {@code i + 1}.
  * @param checksLiveness whether every VM must be in its desired state after the last step
  */
 record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
     private static final String HEADER_KEYWORD = "world";
 
-    /** Fragments of violation messages. Each fragment identifies one invariant. */
+    /** Message fragments, each of which identifies one invariant. */
     private static final List<String> VIOLATION_KINDS =
             List.of(
                     "two active copies",
@@ -246,8 +245,8 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     }
 
     /**
-     * Returns a shorter trace that causes the same kind of violation as {@code violationMessage}. This
-     * method tries to remove chunks of steps, and halves the chunk size after each pass.
+     * Returns a shorter trace that causes the same kind of violation as {@code violationMessage}.
+     * This method tries to remove chunks of steps, and halves the chunk size after each pass.
      */
     Trace shortened(String violationMessage) {
         var kind = violationKind(violationMessage);

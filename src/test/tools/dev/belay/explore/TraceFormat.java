@@ -126,10 +126,7 @@ final class TraceFormat {
         };
     }
 
-    /**
-     * Describes the replica's relation to its peer. In the output, "raises" means syncs, and
-     * "borrows from" means that the guest runs on the peer's disks.
-     */
+    /** Describes the replica's relation to its peer. */
     private static String describeRole(ReplicaState.PairRole role) {
         return switch (role) {
             case ReplicaState.Alone _ -> "";

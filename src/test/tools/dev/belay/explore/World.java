@@ -191,7 +191,6 @@ final class World {
         return new World(this);
     }
 
-    // Nodes
 
     String nodeName(int node) {
         return node == 0 ? "witness" : config.servers().get(node - 1).value();
@@ -277,7 +276,6 @@ final class World {
         return wallClockJumps ? START_TIME.plusSeconds(now / 2 + jump) : START_TIME;
     }
 
-    // Network
 
     /** Sends a message, unless the network is full or an equal message is in flight. */
     void send(int from, Message message) {
@@ -334,7 +332,6 @@ final class World {
                 && (entity.node == from || (!inboundCut[entity.node] && !outboundCut[from]));
     }
 
-    // Entities
 
     EntityId entityId(int entityIndex) {
         int vmCount = config.vms().size();
@@ -413,7 +410,7 @@ final class World {
         }
     }
 
-    /** Disables or enables automatic failover, and returns whether that changed anything. */
+    /** Returns whether the state changed. */
     boolean setDisarmed(boolean disarmed) {
         var before = disarmPeriod;
         disarmPeriod = disarmed ? Optional.of(DISARM_PERIOD) : Optional.empty();
@@ -466,7 +463,6 @@ final class World {
         return false;
     }
 
-    // Tracing
 
     void trace(Supplier<String> message) {
         if (traceLog != null) {

@@ -50,8 +50,9 @@ public record WorldConfig(
     static final QemuInfo QEMU = new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
 
     /**
-     * Must be shorter than a lease, and at least two ticks. A node checks heartbeats once per tick.
-     * With a one-tick timeout, it would mistake that interval for a pause of its own process.
+     * Must be shorter than a lease, and at least two ticks. Heartbeats are checked once per tick,
+     * so with a one-tick timeout a node would mistake that normal gap for a pause of its own
+     * process.
      */
     static final int HEARTBEAT_TIMEOUT_TICKS = 2;
 

@@ -48,7 +48,6 @@ record ChaosHistory(
     /** An ARP request for a VM's address. Each active instance of the VM replies once. */
     record ArpProbe(long sentAt, List<Long> replyTimes) {}
 
-    /** Identifies one server's copy of a VM's disk. */
     record VmDiskCopy(String vm, String server) {}
 
     record Span(long from, long to) {
@@ -106,7 +105,7 @@ record ChaosHistory(
         return samples.getOrDefault(vm, List.of());
     }
 
-    /** Returns the total length of the host stalls that overlap the given period. */
+    /** Returns the total length of the test host's stalls that overlap the given period. */
     long stalledNanos(long from, long to) {
         return stalls.stream()
                 .filter(stall -> stall.overlaps(from, to))

@@ -17,17 +17,17 @@ import java.util.TreeMap;
 record ChaosReport(
         CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
     /**
-     * A run that lasts at least this long must test each kind of fault that it attempted at every
-     * level in use.
+     * A run of at least this length is checked for coverage: each kind of fault that it attempted
+     * must have been tested at each protection level in use.
      */
     private static final Duration FULL_COVERAGE_DURATION = Duration.ofHours(1);
 
-    /** Downtime is attributed to a fault until this long after the fault was repaired. */
+    /** After a fault is repaired, downtime is still attributed to it for this long. */
     private static final long RECOVERY_WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
     /**
-     * Builds the report. The downtimes omit faults that were never repaired, and VMs that a fault
-     * hit directly.
+     * Builds the report. No downtime is recorded for a fault that was never repaired, or for a VM
+     * to which the fault was applied directly.
      */
     static ChaosReport of(ChaosHistory history) {
         Map<String, List<Long>> downtimes = new TreeMap<>();
@@ -58,7 +58,6 @@ record ChaosReport(
         return history.latestSample(vm, Long.MAX_VALUE).map(VmStatusSample::level).orElse("?");
     }
 
-    /** Returns the sorted times of all replies to external clients. */
     private static long[] sortedExternalReplyTimes(ChaosHistory history, String vm) {
         return history.requests().stream()
                 .filter(request -> request.vm().equals(vm))

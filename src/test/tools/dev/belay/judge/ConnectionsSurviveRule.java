@@ -111,7 +111,6 @@ final class ConnectionsSurviveRule implements HistoryRule {
                                                         && fault.kind().startsWith("disk-"))));
     }
 
-    /** Returns whether the recorded fault is really a normal operation rather than a failure. */
     private static boolean isRoutineOperation(RecordedFault fault) {
         return fault.kind().startsWith("clock-") || Set.of("load", "join").contains(fault.kind());
     }

@@ -18,10 +18,7 @@ import java.util.TreeSet;
 public final class CoverageMatrix {
     private static final List<String> ALL_LEVELS = List.of("RESTART", "COMPONENT", "SYSTEM");
 
-    /**
-     * This kind of fault is recorded with a server, but hits only its target VM, not the server's
-     * other VMs.
-     */
+    /** This kind of fault is recorded with a server, but hits only one VM on that server. */
     private static final String QEMU_KILLED = "qemu-killed";
 
     private final Map<String, Map<String, Integer>> hitCounts = new TreeMap<>();

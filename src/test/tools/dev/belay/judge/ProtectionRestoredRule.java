@@ -20,9 +20,8 @@ final class ProtectionRestoredRule implements HistoryRule {
     static final Duration RECOVERY_TIMEOUT_AFTER_CUT = Duration.ofSeconds(150);
 
     /**
-     * If the test machine stalls, the deadline is extended by the stall's duration times this
-     * factor. A stall may cause an extra failover, and recovering from that failover takes time
-     * too.
+     * A stall of the test machine extends the recovery deadline by this multiple of the stall's
+     * duration, because the stall may cause an extra failover.
      */
     private static final long STALL_FACTOR = 10;
 

@@ -22,8 +22,8 @@ record RecordedFault(
     static final long NEVER = Long.MAX_VALUE;
 
     /**
-     * Returns whether this entry counts toward test coverage. A fault counts only if it was
-     * injected. A command for a VM counts even if it was refused, because refusal is a valid
+     * Returns whether this fault or command counts toward test coverage. A fault counts only if it
+     * was injected. A command for a VM counts even if it was refused, because refusal is a valid
      * outcome.
      */
     boolean countsAsTested() {

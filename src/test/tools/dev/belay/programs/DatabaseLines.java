@@ -34,12 +34,7 @@ public final class DatabaseLines implements AutoCloseable {
         });
     }
 
-    /**
-     * Reads the lines in order.
-     *
-     * @param visitor a callback that receives each line's number and text, and returns false to
-     *     stop reading
-     */
+    /** Passes each line's number and text to the visitor, in order, until it returns false. */
     public void read(BiPredicate<Long, String> visitor) throws IOException {
         boolean _ =
                 database.execute(connection -> {

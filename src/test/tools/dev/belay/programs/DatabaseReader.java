@@ -34,7 +34,6 @@ public final class DatabaseReader implements GuestConnection {
 
     /**
      * Returns how far the guest's clock is behind the host's, or a negative value if it is ahead.
-     * This method queries the clock several times, and uses the reply with the shortest round trip.
      */
     public Duration clockLag() throws IOException {
         return database.execute(connection -> {

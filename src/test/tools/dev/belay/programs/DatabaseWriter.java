@@ -9,8 +9,8 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * A database client that runs pgbench's standard banking transaction for each request. Each
- * transaction also stores the writer's name and a sequence number in the history table, so that
- * {@link TransactionAudit} can detect lost transactions.
+ * transaction also stores this client's name and the transaction number in {@code pgbench_history},
+ * so that {@link TransactionAudit} can detect lost transactions.
  */
 public final class DatabaseWriter implements GuestConnection {
     private static final int BRANCH_COUNT = 5;

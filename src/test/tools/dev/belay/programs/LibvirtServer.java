@@ -23,9 +23,7 @@ public record LibvirtServer(Lab lab, String name) {
                     .normalize()
                     .toString();
 
-    /**
-     * Makes every node except the witness start through the script that sets up its libvirt host.
-     */
+    /** Wraps each server's node command in the libvirt setup script. */
     public static LabOptions withLibvirt(LabOptions options) {
         return options.withNodeCommand(
                 Stream.concat(

@@ -77,11 +77,6 @@ public final class AdminActor {
         this.sendToServerNode = sendToServerNode;
     }
 
-    /**
-     * Creates the actor's behavior.
-     *
-     * @param requiredVersionOf returns the lowest cluster version that supports an input
-     */
     public static Behavior<Command> create(
             NodeVersions versions,
             ToIntFunction<Object> requiredVersionOf,
@@ -144,10 +139,9 @@ public final class AdminActor {
     }
 
     /**
-     * Returns whether the request is for the member list and the cluster is still at the first
-     * cluster version. Every new cluster is briefly at that version. Such a request skips the
-     * version check, because the member list's entity refuses the request with a more specific
-     * message.
+     * Every new cluster briefly runs at the first cluster version. During that time, requests to
+     * the member list's entity skip the version check, because that entity refuses them with a more
+     * specific message.
      */
     private boolean isMemberListAtFirstVersion(Singleton<?, ?, ?> singleton) {
         return singleton.equals(Singletons.MEMBERS)

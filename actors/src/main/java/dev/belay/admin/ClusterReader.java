@@ -20,7 +20,7 @@ public interface ClusterReader {
 
     List<NodeInfo> nodes();
 
-    /** Returns the summary of the servers that is used to place VMs. */
+    /** Returns a summary of all servers, for use in placing VMs. */
     ClusterView view();
 
     /** Returns the cluster-wide failover and lease settings. */

@@ -54,7 +54,8 @@ public final class BackupHistory {
         switch (entry.event()) {
             case VmEvent.VmCreated created -> {
                 var vm = created.spec().name();
-                // Manifests store these IDs, so their derivation must never change.
+                // Backup manifests store the cluster ID and the VM ID, so their derivation must
+                // never change.
                 var idSeed = "%s %d %s".formatted(vm.value(), entry.offset(), created.at());
                 clusterId = clusterId.isEmpty() ? deriveUuid("cluster " + idSeed) : clusterId;
                 var vmId = deriveUuid(clusterId + " " + idSeed);

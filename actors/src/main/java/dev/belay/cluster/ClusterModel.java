@@ -81,7 +81,6 @@ public final class ClusterModel implements AutoCloseable {
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
 
-    /** The VMs that must wait for other VMs to start first. */
     private final Map<VmName, Present> vmsWithStartDependencies = new ConcurrentHashMap<>();
 
     /** The start times of recently started VMs. */
@@ -240,7 +239,10 @@ public final class ClusterModel implements AutoCloseable {
                                                                 token.credential().expiresAt()))));
     }
 
-    /** Uses the wall clock only to distinguish a recent start from a replayed event. */
+    /**
+     * Marks a recently started VM as booting. The wall clock is used only to distinguish a recent
+     * start from a replayed event.
+     */
     private void markBooting(VmName name, Instant at) {
         if (at.plus(StartOrder.BOOT_TIME).isAfter(Instant.now())) {
             bootingVms.put(name, at);
@@ -279,9 +281,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Starts timing a disarm period, during which automatic failover is turned off. An event that
-     * is read before this node has joined the cluster is ignored, because it may be an old event
-     * that is being replayed.
+     * Starts timing a disarm period, during which automatic failover is off. Until this node has
+     * joined the cluster, events may be replays and are ignored.
      */
     private void startDisarmCountdown(ClusterEvent event) {
         if (event instanceof ClusterEvent.FailoverDisarmed(_, var disarmNumber, var disarmPeriod)
@@ -298,7 +299,6 @@ public final class ClusterModel implements AutoCloseable {
         return lastSequenceNrs.getOrDefault(persistenceId, 0L);
     }
 
-    /** Returns whether all journal events up to the offset have been applied. */
     public boolean hasReadUpTo(long offset) {
         return lastReadOffset >= offset;
     }
@@ -356,7 +356,7 @@ public final class ClusterModel implements AutoCloseable {
 
     /**
      * Returns whether a lockstep pair member may still be running on an unresponsive server. If the
-     * server has a newer incarnation (generation number), the member has certainly terminated.
+     * server has since rejoined with a new incarnation, the member has certainly terminated.
      */
     private boolean isPairMemberUnreachable(ReplicaId member) {
         var firstResponseAt = respondingSince.get(member.server());

@@ -19,16 +19,14 @@ import scala.jdk.javaapi.CollectionConverters;
  * that node the entity's coordinator, which is unrelated to Pekko's shard coordinator.
  *
  * <p>The strategy prefers a witness. It avoids any server whose failure the entity must handle
- * (safety.md 25). Such a server is chosen only if no other voting node is alive. Each entity has
- * its own shard so that it can be placed individually.
+ * (safety.md 25). Such a server is chosen only if no other voting node is alive. Each entity
+ * normally has its own shard, so that it can be placed individually.
  */
 public final class CoordinatorAllocationStrategy
         extends ShardCoordinator.AbstractShardAllocationStrategy {
     /**
      * The facts that determine an entity's placement.
-     *
-     * @param servers for a server's entity, that server. For a VM's entity, the VM's servers, with
-     *     the primary first.
+     * @param servers the server that the entity manages, or its VM's servers with the primary first
      * @param idle whether the entity has no pending action and may therefore be relocated
      */
     public record EntityInfo(List<ServerName> servers, boolean idle) {
@@ -45,8 +43,7 @@ public final class CoordinatorAllocationStrategy
 
     /**
      * Creates the strategy.
-     *
-     * @param entityLookup looks up an entity by shard ID, which equals the entity ID
+     * @param entityLookup looks up an entity by shard ID, which normally equals the entity ID
      */
     public CoordinatorAllocationStrategy(
             NodeDirectory nodeDirectory, Function<String, EntityInfo> entityLookup) {

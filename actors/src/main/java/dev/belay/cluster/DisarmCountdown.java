@@ -9,9 +9,9 @@ import java.util.function.LongSupplier;
 
 /**
  * Counts down the period for which an operator has disarmed the cluster (suspended automatic
- * failover). Every node runs its own countdown, so the period still ends if one node fails. A node
- * starts counting when it is notified of the period. It uses its monotonic clock, which wall clock
- * changes do not affect. This class is thread-safe.
+ * failover). Every node runs its own countdown, so the period ends even if one node fails. A node
+ * starts counting, on its monotonic clock, when it is notified of the period. This class is
+ * thread-safe.
  */
 public final class DisarmCountdown {
     /**

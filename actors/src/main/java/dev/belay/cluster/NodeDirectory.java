@@ -6,8 +6,8 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Lists the nodes of the cluster and identifies the local node. The list comes from either static
- * configuration or the journal. A list from the journal can {@link #update change} at any time, so
+ * Lists the cluster's nodes and identifies the local node. The list is either configured statically
+ * or read from the cluster log. In the latter case it can {@link #update change} at any time, so
  * callers must not cache it.
  */
 public final class NodeDirectory {

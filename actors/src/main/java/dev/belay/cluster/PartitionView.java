@@ -58,10 +58,9 @@ public final class PartitionView {
 
     /**
      * Returns whether a node should remain a member even though some nodes cannot reach it.
-     *
-     * @param isDowningOtherNode whether another node is being downed. If so, one end of each broken
-     *     link must be downed too. Pekko removes a downed node only when all remaining members
-     *     agree, and a broken link prevents that agreement
+     * @param isDowningOtherNode whether another node is being downed. If so, of two nodes that
+     * cannot reach each other, the node with the higher address is downed too. Pekko removes a
+     * downed node only when all remaining members agree, which a broken link prevents.
      */
     boolean shouldSpareFromDowning(UniqueAddress node, boolean isDowningOtherNode) {
         return isReachedByMajoritySide(node)

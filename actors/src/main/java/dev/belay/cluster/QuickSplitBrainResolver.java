@@ -127,11 +127,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         /**
          * Applies a decision and returns the downed nodes.
          *
-         * <p>Pekko repeats a decision until the nodes are downed. This method does not log the
-         * repetitions.
-         *
-         * <p>If this node is quarantined, Pekko reports the quarantine for every incoming message.
-         * This method acts only on the first report.
+         * <p>Pekko repeats a decision until the nodes are downed, so only its first occurrence is
+         * logged. Pekko also reports this node's quarantine for every incoming message, so only the
+         * first report is acted on.
          */
         @Override
         public Set<UniqueAddress> actOnDecision(DowningStrategy.Decision decision) {
@@ -230,8 +228,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Returns the nodes to down under the given decision. An empty Optional means that Pekko
-         * cannot compute the set, in which case Pekko's default handling applies.
+         * Returns the nodes that a decision would down. If Pekko cannot compute them, the result is
+         * {@code Optional.empty()} and Pekko's default handling applies.
          */
         private Optional<java.util.Set<UniqueAddress>> nodesToDown(
                 DowningStrategy.Decision decision) {

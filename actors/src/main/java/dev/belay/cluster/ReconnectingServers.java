@@ -16,7 +16,10 @@ import org.apache.pekko.actor.setup.Setup;
  * seconds, because TCP doubles its retransmission delay after each lost packet.
  */
 public final class ReconnectingServers extends Setup {
-    /** The grace period must cover the gap between the TCP retransmissions at about 3 s and 6 s. */
+    /**
+     * Long enough to span the gap between the TCP retransmissions that occur about 3 s and 6 s into
+     * an outage.
+     */
     static final Duration HEARTBEAT_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
@@ -38,10 +41,9 @@ public final class ReconnectingServers extends Setup {
     private final Map<String, ProbeState> byAddress = new HashMap<>();
 
     /**
-     * Records the result of a liveness probe.
-     *
+     * Records a probe's result, which is {@code SILENT} if there was no response.
      * @param runId identifies the responding process, if any
-     * @param now the time on a monotonic clock
+     * @param now monotonic time
      */
     public synchronized void onProbeResult(
             String address, ConnectResult result, Optional<String> runId, Duration now) {

@@ -34,9 +34,9 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Defines all singletons. A singleton is event-sourced state that exists once per cluster, and its
- * entity can run on any node. Each node uses an instance of this class to keep a local copy of all
- * singleton states. The term is unrelated to Pekko Cluster Singleton.
+ * Defines all singletons. A singleton (unrelated to Pekko Cluster Singleton) is event-sourced state
+ * that exists once per cluster. Its entity can run on any node. Each node uses an instance of this
+ * class to keep a local copy of all singleton states.
  */
 public final class Singletons {
     /**
@@ -127,7 +127,6 @@ public final class Singletons {
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 
-    /** Returns the local copy of a singleton's state. */
     @SuppressWarnings("unchecked") // apply() stores each state under the ID of its own singleton.
     public <S> S state(Singleton<?, ?, S> singleton) {
         return (S) states.getOrDefault(singleton.id(), singleton.emptyState());

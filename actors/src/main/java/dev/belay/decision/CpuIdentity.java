@@ -85,7 +85,7 @@ public record CpuIdentity(
                 <= TSC_TOLERANCE_PPM * Math.min(tscKhz, other.tscKhz);
     }
 
-    /** Returns the needed flags that the server cannot provide, separated by commas. */
+    /** Returns a comma-separated list of the needed flags that the server lacks. */
     public Optional<String> unsupportedFlags(List<String> needed) {
         return needed.stream()
                 .filter(flag -> !flags.contains(flag))
@@ -174,8 +174,8 @@ public record CpuIdentity(
     }
 
     /**
-     * Returns why a guest cannot move from the other server's CPU to this CPU. The text omits its
-     * subject, as in "has CPU vendor ...".
+     * Returns why a guest cannot migrate from {@code otherServer} to the server with this CPU. The
+     * text is meant to follow this server's name, as in "has CPU vendor ...".
      */
     public Optional<String> incompatibilityWith(CpuIdentity other, ServerName otherServer) {
         boolean areVendorsKnown = !vendor.isEmpty() && !other.vendor.isEmpty();

@@ -114,7 +114,6 @@ public record DiskHistory(
                 || inheritedEpochs.stream().anyMatch(range -> range.contains(creationEpoch));
     }
 
-    /** Returns all epochs that belong to this VM, including inherited epochs. */
     public List<EpochRange> ownedEpochs(Epoch latestEpoch) {
         var ranges = new ArrayList<>(inheritedEpochs);
         ranges.add(new EpochRange(predecessorEpoch, latestEpoch));

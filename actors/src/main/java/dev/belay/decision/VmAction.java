@@ -15,12 +15,12 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * A side effect that a VM's entity (its event-sourced actor) requests. Every action must be
+ * A side effect requested by a VM's entity (its event-sourced actor). Every action must be
  * idempotent, because it is resent until its reply arrives as a {@link VmInput}.
  *
- * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server. Each new
- * replica gets the next {@link Epoch}. The primary replica may be paired with a lockstep secondary
- * (a live copy of the guest) or a mirror (a copy of only the disks).
+ * <p>A replica is the VM's process on one server. Each new replica gets the next {@link Epoch}. The
+ * primary replica may be paired with a lockstep secondary (a live copy of the guest) or a mirror (a
+ * copy of only the disks).
  */
 public sealed interface VmAction {
     /** Asks the server's entity to reserve memory for the replica with this epoch. */
@@ -81,9 +81,9 @@ public sealed interface VmAction {
     }
 
     /**
-     * Asks whether the replica is still running, and notifies its server that lockstep has been
-     * committed to the journal. From then on, the peer can permit the replica to keep running even
-     * if the lease of the replica's server expires (safety.md 14).
+     * Asks whether the replica is still running, and notifies its server that the journal now
+     * records the pair as being in lockstep. From then on, the peer can permit the replica to keep
+     * running even if the lease of the replica's server expires (safety.md 14).
      */
     record CheckRunningInLockstep(
             @WireName("right") ReplicaId replicaId, @WireName("partner") ReplicaId peer)
@@ -200,9 +200,9 @@ public sealed interface VmAction {
 
     /**
      * Schedules {@link VmInput.DeadlineExtensionExpired}. Before {@code peer} terminated, it may
-     * have permitted the other replica of its pair to keep running without a lease. The timer waits
-     * until any such permission has expired. The wait starts now, and covers both the longest lease
-     * and the grace period for a node restart.
+     * have extended the deadline until which the other replica may run without a lease. The timer
+     * outlasts any such extension: it starts now, and covers both the longest lease and the grace
+     * period for a node restart.
      */
     record ScheduleDeadlineExtensionExpiry(ReplicaId peer) implements VmAction {}
 

@@ -97,7 +97,6 @@ public sealed interface VmInput {
     @WireName("Protect")
     record SetProtectionLevel(ProtectionLevel level) implements Request {}
 
-    /** Migrates the VM to the given server, if that server can host it. */
     @WireName("Move")
     record Migrate(ServerName to) implements Request {}
 
@@ -110,11 +109,7 @@ public sealed interface VmInput {
     record ReservationRefused(ServerName server, Epoch epoch, @WireName("why") String reason)
             implements VmInput {}
 
-    /**
-     * The guest's CPUs are running.
-     *
-     * @param timings the steps of the start and their durations
-     */
+    /** The guest's CPUs are running. */
     record ReplicaStarted(
             @WireName("right") ReplicaId replicaId, String detail, List<Timing> timings)
             implements VmInput {
@@ -195,8 +190,8 @@ public sealed interface VmInput {
             implements PairNotification {}
 
     /**
-     * The primary reports that the sync is complete. From now on, the primary continues without the
-     * secondary only on the entity's command, even after the primary's node process restarts.
+     * The primary reports that the sync is complete. From now on, it may continue alone only on the
+     * entity's command, even if its node process restarts.
      */
     @WireName("PairRaised")
     record SyncCompleted(ReplicaId primary, ReplicaId secondary, List<Timing> timings)
@@ -295,7 +290,10 @@ public sealed interface VmInput {
     @WireName("BackOffOver")
     record BackOffElapsed(Epoch epoch) implements VmInput {}
 
-    /** The VM has waited long enough for higher-priority VMs to be placed first. */
+    /**
+     * The VM has waited long enough for higher-priority VMs to be placed first, or for its
+     * dependencies to boot.
+     */
     @WireName("Insist")
     record PriorityWaitElapsed(Epoch epoch) implements VmInput {}
 

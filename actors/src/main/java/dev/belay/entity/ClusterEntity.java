@@ -24,11 +24,11 @@ import org.apache.pekko.persistence.typed.javadsl.Effect;
  * The event-sourced actor for cluster-wide state. It executes {@link ClusterStateMachine}. There is
  * a single instance, which can run on any voting node.
  *
- * <p>An operator can disarm the cluster, which suspends automatic failover for a set period. These
- * periods are numbered consecutively. Every node counts the current period down on its monotonic
- * clock, and a newly started node obtains the countdown from the others. This entity ends the
- * period when the local node's countdown expires. If no countdown is available, the entity uses the
- * wall clock. A wrong wall clock cannot make the period endless (see {@link
+ * <p>An operator can disarm the cluster, which suspends automatic failover for a limited time.
+ * These disarm periods are numbered consecutively. Every node counts the current period down on its
+ * monotonic clock, and a newly started node obtains the countdown from the others. This entity ends
+ * the period when the local node's countdown expires. If no countdown is available, the entity uses
+ * the wall clock. A wrong wall clock cannot make the period endless (see {@link
  * DisarmPeriod#remaining}).
  */
 public final class ClusterEntity
@@ -49,7 +49,6 @@ public final class ClusterEntity
     public record Request(ClusterInput.Request input, ActorRef<Reply<ClusterState>> replyTo)
             implements Message {}
 
-    /** A request together with the identity of the requester. */
     public record AuditedRequest(@WireName("by") AuditRecord audit, Request request)
             implements Message {}
 
@@ -65,9 +64,7 @@ public final class ClusterEntity
             ActorRef<LeaseTermsAgreed> replyTo)
             implements Message {}
 
-    /**
-     * The reply to {@link ProposeLeaseTerms}, containing the lease terms in effect for the cluster.
-     */
+    /** Replies with the lease terms that are in effect for the cluster. */
     public record LeaseTermsAgreed(LeaseTerms terms) {}
 
     /** An input that this entity has scheduled for itself. */

@@ -130,7 +130,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     @SuppressWarnings(
-            "unchecked") // Apart from RequestAudited, the entity persists only events of type E.
+            "unchecked") // Apart from AuditRecord, the entity persists only events of type E.
     private E castEvent(Object event) {
         return (E) event;
     }
@@ -311,8 +311,8 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
 
     /**
      * Sends {@code message} to this entity after {@code delay}. The action is the timer's key, and
-     * a second call with the same action does not reset a running timer. The timer is monotonic and
-     * does not survive a restart.
+     * a second call with the same action does not reset a running timer. The timer uses a monotonic
+     * clock and does not survive a restart.
      */
     protected final void scheduleOnce(A action, Duration delay, M message) {
         if (!timers.isTimerActive(action)) {

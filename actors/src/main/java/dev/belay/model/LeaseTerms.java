@@ -3,19 +3,17 @@ package dev.belay.model;
 import java.time.Duration;
 
 /**
- * The timing parameters of a lease. A lease is a server's short-lived permission to run VMs.
+ * The timing parameters of a lease, a server's short-lived permission to run VMs.
  *
  * <p>All servers must use the same values. Otherwise one server could treat a lease as expired
- * while its holder still uses it. The journal records each server's terms, so that a difference can
+ * while its holder is using it. The journal records each server's terms, so that a difference can
  * be detected.
  *
  * <p>The two replicas of a lockstep VM can keep running after their leases expire. Each replica
  * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
  * may run.
- *
- * @param renewalInterval the interval between renewals
  * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
- *     safety allowance
+ * safety allowance
  */
 public record LeaseTerms(
         Duration duration, @WireName("renewal") Duration renewalInterval, Duration margin) {
@@ -26,8 +24,8 @@ public record LeaseTerms(
      * running meanwhile. Restarting, rejoining and reconnecting to the peer together take only a
      * fraction of the period.
      *
-     * <p>The period is the same on every server. A node that waits for it to end needs to add only
-     * a margin for clock drift.
+     * <p>The period is the same on every server, so waiting it out requires only a margin for clock
+     * drift.
      */
     public static final Duration NODE_RESTART_GRACE = Duration.ofSeconds(20);
 

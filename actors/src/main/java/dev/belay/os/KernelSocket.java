@@ -86,7 +86,6 @@ public final class KernelSocket implements AutoCloseable {
         this.descriptor = descriptor;
     }
 
-    /** Opens a raw socket. The arguments are as for socket(2). */
     public static KernelSocket open(int family, int protocol) throws IOException {
         return KernelCall.run((_, callState) ->
                 new KernelSocket(
@@ -112,7 +111,6 @@ public final class KernelSocket implements AutoCloseable {
                         .flip());
     }
 
-    /** Sets a socket option. The arguments are as for setsockopt(2). */
     public void setOption(int level, int option, ByteBuffer value) throws IOException {
         KernelCall.run((arena, callState) ->
                 setOption(callState, level, option, copyToNative(arena, value)));

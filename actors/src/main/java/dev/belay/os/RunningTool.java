@@ -43,7 +43,7 @@ public final class RunningTool {
         if (input.isEmpty()) {
             writeAndCloseStdin(input);
         } else {
-            // A program that does not read its input would block the caller beyond any timeout.
+            // Write in the background, or a program that ignores its input would block the caller.
             Threads.daemon("tool-input").start(() -> writeAndCloseStdin(input));
         }
     }

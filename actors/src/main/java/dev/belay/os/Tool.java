@@ -17,8 +17,8 @@ import java.util.Optional;
  */
 public final class Tool {
     /**
-     * How long a program may show no activity. The timeout is long, because a program also shows no
-     * activity while it flushes a large page cache to slow storage.
+     * This timeout is long, because a program appears stalled while it flushes a large page cache
+     * to slow storage.
      */
     public static final Duration STALL_TIMEOUT = Duration.ofMinutes(30);
 

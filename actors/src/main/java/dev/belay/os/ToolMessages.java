@@ -8,8 +8,8 @@ import java.io.InputStreamReader;
 import java.util.regex.Pattern;
 
 /**
- * Separates a program's messages from the progress that {@code qemu-img -p} prints. This class is
- * thread-safe.
+ * Collects an external program's output, and separates its messages from the progress lines that
+ * {@code qemu-img -p} prints. This class is thread-safe.
  */
 final class ToolMessages {
     private static final int MAX_CHARS = 1 << 20;

@@ -31,10 +31,10 @@ public interface ImageStore {
     void receive(ClusterImage image, InputStream bytes) throws IOException;
 
     /**
-     * Removes files that belong to none of the given images and have been unused for some time.
-     *
+     * Removes files that belong to none of the {@code registeredImages} and have been unused for
+     * some time.
      * @param referencedImages supplies the images that VM specifications refer to; called only if
-     *     needed
+     * needed
      * @return the images that are missing or incomplete on this server
      */
     List<ClusterImage> reconcile(

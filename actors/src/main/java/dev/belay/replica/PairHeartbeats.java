@@ -49,9 +49,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     private static final int HEARTBEATS_PER_TIMEOUT = 6;
 
     /**
-     * A replica asks its peer to extend its run deadline only every few ticks, because each
-     * extension must update the VM's watchdogs and the kernel's packet filter. Extensions are still
-     * more frequent than lease renewals.
+     * Deadline extensions are requested only every few heartbeat intervals (ticks), because each
+     * one updates the VM's watchdogs and the packet filter. They are nevertheless more frequent
+     * than lease renewals.
      */
     private static final int TICKS_PER_EXTENSION_REQUEST = HEARTBEATS_PER_TIMEOUT;
 
@@ -108,11 +108,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     public record PeerRestarting(ReplicaId from, ReplicaId to) implements RemoteMessage {}
 
     /**
-     * Asks the replica {@code to} to vouch for the replica {@code from}, which extends the deadline
-     * until which {@code from} may run.
-     *
-     * @param requestedAtNanos the send time on the sender's clock. If the request is granted, the
-     *     new deadline is one lease duration after this time
+     * Asks {@code to} to vouch for {@code from}, so that {@code from} may run longer.
+     * @param requestedAtNanos the send time on the sender's clock. The new deadline is this time
+     * plus the lease duration
      */
     public record DeadlineExtensionRequest(
             ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)

@@ -17,15 +17,14 @@ import java.util.function.BiConsumer;
 /**
  * Hypervisor operations on a pair. A pair consists of a VM's replica (process) on this server and
  * its peer on another server. The primary runs the guest. The secondary runs the same guest in
- * lockstep, mirrors its disks, or is a migration target. Each replica is identified by its {@link
- * ReplicaId}.
+ * lockstep, mirrors its disks, or is a migration target.
  *
  * <p>See {@link Replicas} for leases, watchdogs and epochs. As in that interface, all methods are
  * idempotent, do not block unless stated otherwise, and fail with {@link HypervisorException}.
  */
 public interface PairOperations {
     /**
-     * Starts a secondary, which then waits for its primary. Older instances of the VM on this
+     * Starts a secondary, which then waits for its primary. Earlier replicas of the VM on this
      * server are terminated first, as in {@link Replicas#start}. Repeated calls return the same
      * address while the secondary is alive.
      *
@@ -33,8 +32,8 @@ public interface PairOperations {
      * migration, and a watchdog. A mirror has no QEMU. The watchdog's deadline comes from the
      * latest lease grant.
      *
-     * <p>The secondary's network output stays blocked. Its disk copies are invalid until the sync
-     * has rewritten them. It opens shared disks only when it takes over from the primary.
+     * <p>The secondary's network output stays blocked, and its disk copies are invalid until the
+     * sync has rewritten them. Shared disks are opened only when the secondary takes over.
      */
     CompletionStage<PairAddress> prepareSecondary(
             ReplicaId secondary,
@@ -134,8 +133,8 @@ public interface PairOperations {
     /**
      * Returns whether the local replica vouches for its peer, that is, confirms that the pair is
      * intact (safety.md 14). The pair is intact if the replicas are connected and in lockstep, the
-     * journal records the lockstep, and there is no sign that the peer has failed. This method is
-     * thread-safe.
+     * journal records them as being in lockstep, and there is no sign that the peer has failed.
+     * This method is thread-safe.
      */
     boolean vouchesFor(ReplicaId replica, ReplicaId peer);
 

@@ -116,8 +116,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     /**
-     * Builds the state machine's context. Checking for guest problems may read a file, so this
-     * method queries the hypervisor only if the input asks for the replica's status.
+     * Queries the hypervisor only if the input asks for the replica's status, because checking for
+     * guest problems may read a file.
      */
     private ReplicaContext buildReplicaContext(ReplicaInput input) {
         var replicaId = input.replicaId();

@@ -24,14 +24,14 @@ public sealed interface ReplicaEvent {
     record DiskFailed(ReplicaId replicaId, String disk, String reason) implements ReplicaEvent {}
 
     /**
-     * The VM's disks on this server are not responding. Their copies on the mirror server may be
+     * The VM's disks on this server are not responding. Their copies on another server may be
      * unaffected.
      */
     record DiskUnresponsive(ReplicaId replicaId, String reason) implements ReplicaEvent {}
 
     /**
-     * The peer replica has terminated or is unresponsive. In lockstep, this replica's network
-     * output is now blocked.
+     * The VM's replica on another server has terminated or is unresponsive. In lockstep, this
+     * replica's network output is now blocked.
      */
     record PeerLost(ReplicaId replicaId, ReplicaId peer, String reason) implements ReplicaEvent {}
 

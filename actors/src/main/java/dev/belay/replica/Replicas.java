@@ -16,9 +16,9 @@ import java.util.function.Consumer;
 
 /**
  * Starts and stops the replicas (VM processes) on this server. A watchdog process pauses or kills
- * each replica when the server's lease from the cluster expires, unless a lockstep peer vouches for
- * the replica (safety.md 14). A {@link ReplicaId} identifies a replica by its VM, its epoch
- * (instance number), its server and the server's incarnation (generation number).
+ * each replica when the server's lease expires, unless the replica's peer confirms that lockstep is
+ * intact (safety.md 14). A {@link ReplicaId} consists of the VM, an epoch (instance number), the
+ * server and its incarnation (generation number).
  *
  * <p>All methods are idempotent per VM and epoch, do not block unless stated otherwise, and fail
  * with {@link HypervisorException}. Replicas outlive the node process, and {@link #reattach} finds
@@ -99,12 +99,11 @@ public interface Replicas {
     void extendDeadline(Incarnation incarnation, long deadline);
 
     /**
-     * Pauses the guests and blocks their network output until the next call to {@link
-     * #extendDeadline}. For a guest with a shared disk, this method only blocks the output. The
-     * watchdog of such a guest would kill it rather than pause it.
+     * Pauses the guests and blocks their network output until the next {@link #extendDeadline}. A
+     * guest with a shared disk only has its output blocked, because its watchdog would kill it
+     * rather than pause it.
      *
-     * <p>Call this method when earlier lease grants can no longer be trusted. This method is
-     * thread-safe.
+     * <p>Call this thread-safe method when earlier lease grants can no longer be trusted.
      */
     void pauseAll();
 
@@ -121,7 +120,10 @@ public interface Replicas {
      */
     CompletionStage<Void> growDisks(ReplicaId replica, List<DiskSpec> disks);
 
-    /** Returns whether a job of this kind is reading the VM's disks on this server. */
+    /**
+     * Returns whether a job of the same kind as {@code job} is reading the VM's disks on this
+     * server.
+     */
     boolean isDiskJobRunning(DiskJob job);
 
     /**

@@ -46,8 +46,8 @@ public interface ServerInspector {
     CompletionStage<List<DiskFile>> diskFiles();
 
     /**
-     * Deletes a disk file permanently. The stage fails if the file is in use, and succeeds if it
-     * does not exist.
+     * Deletes a disk file permanently. The operation fails if the file is in use, and succeeds if
+     * it does not exist.
      */
     CompletionStage<Void> deleteDiskFile(DiskFile file);
 
@@ -64,8 +64,8 @@ public interface ServerInspector {
     CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint);
 
     /**
-     * Starts a point-in-time backup of a VM's mirrored disks. The channel reports progress. A
-     * failure carries a user-facing message.
+     * Starts a point-in-time backup of a VM's mirrored disks. The returned channel reports
+     * progress. A failure carries a user-facing message.
      */
     CompletionStage<DataChannel> backUp(BackupJob job);
 
@@ -101,9 +101,9 @@ public interface ServerInspector {
     List<Concern> concerns(ServerName self);
 
     /**
-     * Compares a running VM's disk copies on two servers. Call this method on the mirror or
-     * secondary server first. That call only prepares the comparison and returns an empty channel.
-     * Then call the method on the primary server, whose channel reports progress and the result.
+     * Compares a running VM's two disk copies. Call this first on the server with the second copy,
+     * where it only prepares the comparison and returns an empty channel. Then call it on the
+     * primary server, whose channel reports progress and the result.
      */
     CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replica, boolean repair);
 

@@ -38,7 +38,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     private boolean pollInProgress;
     private boolean lastPollFailed;
 
-    /** The number of consecutive intervals in which the pending poll has not returned. */
+    /** The number of poll intervals for which the current poll has been hanging. */
     private int missedPolls;
 
     static Behavior<Message> create(

@@ -20,10 +20,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * concurrently, the node that checks last finds the other node's reservation.
  */
 public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
-    /**
-     * This actor's name as a child of the guardian. Other nodes use the name to address the actor
-     * by path.
-     */
+    /** Other nodes use this name to address the actor by path. */
     public static final String ACTOR_NAME = "drills";
 
     /** Leaves ample time for the VMs to fail over and boot. */

@@ -26,9 +26,9 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * Periodically checks whether this server could start each candidate. A candidate is a VM that
- * might fail over to this server. The actor checks one VM at a time and reports any missing
- * prerequisites. New and changed VMs are checked without waiting for the recheck interval.
+ * Periodically checks whether this server could start the VMs that might fail over to it (the
+ * candidates), and reports any missing prerequisites. VMs are checked one at a time. New and
+ * changed VMs do not wait for the recheck interval.
  */
 final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     sealed interface Message {}
@@ -44,7 +44,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     /** Without a timeout, a check could block forever on unavailable storage. */
     private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(20);
 
-    /** The summary of a VM's problems is limited in length, because the journal stores it. */
+    /** A VM's problem summary is truncated because the cluster log stores it. */
     private static final int MAX_SUMMARY_LENGTH = 600;
 
     private record CheckResult(Candidate candidate, String problemSummary, long checkedAtNanos) {}
@@ -234,8 +234,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             }
         });
         long now = System.nanoTime();
-        // The first report waits for a full round, unless a periodic report is due. A partial
-        // report clears problems that were reported before this node restarted.
+        // The first report waits until all VMs have been checked, unless a periodic report is due.
+        // A partial report would clear the problems that were reported before this node restarted.
         boolean changed =
                 lastReport
                         .map(previous -> !previous.equals(problemsByVm))

@@ -63,8 +63,8 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     }
 
     /**
-     * Returns the stored lease terms if they differ from this node's current terms. The result is
-     * empty if they match or the file is from a version that did not store them.
+     * Returns the stored lease terms if they differ from the current ones. Files from earlier Belay
+     * versions contain no terms.
      */
     public Optional<String> conflictingLeaseTerms() {
         try {

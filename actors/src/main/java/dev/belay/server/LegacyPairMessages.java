@@ -12,9 +12,8 @@ public final class LegacyPairMessages {
     private LegacyPairMessages() {}
 
     /**
-     * A heartbeat.
-     *
-     * @param receiving whether the sender is receiving the recipient's heartbeats
+     * A heartbeat that also reports whether its sender is {@code receiving} the recipient's
+     * heartbeats.
      */
     public record LegacyHeartbeat(
             ReplicaId from, ReplicaId to, @WireName("hears") boolean receiving)

@@ -50,8 +50,8 @@ public record RemoteStreams(
     }
 
     /**
-     * Returns the channel's output. Use this if nothing will be written to the channel. Canceling
-     * the source closes the channel.
+     * Returns the output of a channel to which nothing will be written. Canceling the source closes
+     * the channel.
      */
     public Source<ByteString, NotUsed> readOnlySource() {
         return Source.<ByteString>maybe()

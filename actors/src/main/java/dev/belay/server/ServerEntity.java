@@ -263,8 +263,9 @@ public final class ServerEntity
     }
 
     /**
-     * Briefly defers the decision if the failure detector's last report is stale. After this node
-     * has stalled, the lease timer can fire before any fresh report arrives.
+     * Reports the lease expiry to the state machine, but defers it briefly if the failure
+     * detector's last report is stale. After this node has stalled, the lease timer can fire before
+     * any fresh report arrives.
      */
     private Effect<Object, ServerState> onLeaseWaitElapsed(
             ServerState state, LeaseWaitElapsed elapsedWait) {
@@ -303,9 +304,8 @@ public final class ServerEntity
                 environment.isFailoverEnabled(),
                 environment.hostsOnlyUnreachablePairs(name),
                 fencingMode(loss),
-                // The suspicion ID distinguishes this suspected failure from earlier ones. The next
-                // sequence number is a unique ID, because every suspicion persists an event and
-                // thereby uses up that number.
+                // The next sequence number serves as the ID of this suspected failure. It is
+                // unique, because every suspicion persists an event.
                 lastSequenceNumber(context) + 1);
     }
 
@@ -336,8 +336,8 @@ public final class ServerEntity
     }
 
     /**
-     * Sets the {@code responding} flag of a power-off confirmation if this node can reach the
-     * server. Other requests are returned unchanged.
+     * Adds this node's view to an operator's power-off confirmation: if this node can reach the
+     * server, the server counts as responding.
      */
     private ServerInput.Request withLocalReachability(ServerInput.Request request) {
         return switch (request) {
@@ -392,8 +392,8 @@ public final class ServerEntity
     }
 
     /**
-     * Cancels a running fence agent. If the agent kept running, its result would be lost, and it
-     * might power off a server that has since recovered.
+     * Cancels any running fence agent. Otherwise its result would be lost, and it might power off a
+     * server that has since recovered.
      */
     @Override
     protected void onStop() {

@@ -47,8 +47,8 @@ public interface ServerEntityEnvironment {
     boolean isFailoverEnabled();
 
     /**
-     * Returns whether every VM on an unreachable server runs in lockstep with a peer that is
-     * unreachable too. Fencing such a server could kill a running guest that cannot restart
+     * Returns whether every VM on the given unreachable server runs in lockstep with a peer that is
+     * unreachable too. Fencing the server could then kill a running guest that cannot restart
      * elsewhere.
      */
     boolean hostsOnlyUnreachablePairs(ServerName server);
@@ -60,8 +60,8 @@ public interface ServerEntityEnvironment {
     boolean hostsLockstepReplicas(ServerName server);
 
     /**
-     * Returns how long a server may be silent before its fence agent is called. If the result is
-     * empty, silence alone never triggers the agent before the server's lease has expired.
+     * Returns how long a server may be unresponsive before its fence agent is called, or empty if
+     * the call must wait until the unresponsive server's lease has expired.
      */
     Optional<Duration> silenceBeforeFencing();
 

@@ -129,8 +129,8 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     }
 
     /**
-     * Reports the components' health. An unhealthy component is reported at once. Otherwise the
-     * report waits until every sensor has delivered a result.
+     * Reports at once if a component is unhealthy, and otherwise only after every sensor has
+     * delivered a result.
      */
     private void reportComponents() {
         var allComponents =

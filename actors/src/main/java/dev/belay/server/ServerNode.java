@@ -278,10 +278,6 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         return clock.get();
     }
 
-    /**
-     * Stores the start queue's new state and forwards the start commands that the queue has
-     * released.
-     */
     private void updateStartQueue(Transition<StartQueue, VmAction.StartReplica> queueTransition) {
         startQueue = queueTransition.state();
         queueTransition.commands().forEach(this::forward);
@@ -390,10 +386,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    /**
-     * Logs a reason only when it changes. Admission is requested every second, so repeated refusals
-     * would flood the log.
-     */
+    /** Admission is requested every second, so logging an unchanged reason would flood the log. */
     private void onAdmissionRefused(String reason) {
         if (!reason.equals(lastRefusalReason)) {
             lastRefusalReason = reason;
@@ -507,8 +500,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * Returns whether the input reports that a guest has stopped. A guest that powers off in
-     * lockstep has a separate input, because its QEMU pauses instead of exiting.
+     * When a lockstep guest powers off, QEMU pauses instead of exiting, so this case needs a
+     * separate input type.
      */
     private static boolean isGuestExit(VmInput input) {
         return input instanceof VmInput.ReplicaGone

@@ -67,7 +67,6 @@ public final class ServerQueryHandler {
      */
     public sealed interface Response {}
 
-    /** Checks whether a VM can run on this server. */
     public record CheckEligibility(VmSpec spec, ActorRef<EligibilityReport> replyTo)
             implements ServerNode.Query {
         @Override
@@ -133,7 +132,6 @@ public final class ServerQueryHandler {
     public record LockstepStatisticsResponse(
             @WireName("figures") Optional<LockstepStatistics> statistics) implements Response {}
 
-    /** Requests how far the guest's clock has fallen behind. */
     public record GetClockLag(VmName vm, ActorRef<ClockLagResponse> replyTo)
             implements ServerNode.Query {
         @Override
@@ -167,7 +165,9 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** The form of {@link StartBackup} that is used while the cluster version is below 3. */
+    /**
+     * The older variant of {@link StartBackup} that is used while the cluster version is below 3.
+     */
     public record StartLegacyBackup(
             ReplicaId replica,
             @WireName("order") BackupParameters parameters,

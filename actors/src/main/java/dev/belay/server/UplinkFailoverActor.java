@@ -51,9 +51,8 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     /**
      * Sent every second by a server that needs to route its guest traffic through the receiver.
-     *
-     * @param requireGateway whether the receiver must be able to reach the gateway in order to
-     *     accept
+     * @param requireGateway whether the receiver may accept only if it can reach the client
+     * network's gateway
      */
     public record RequestUplink(
             @WireName("detour") UplinkFailover failover,
@@ -106,7 +105,6 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private final SecureRandom random = new SecureRandom();
     private final Map<String, UplinkFailoverState> stateByBridge = new HashMap<>();
 
-    /** The last logged reason for each subject. */
     private final Map<String, String> lastReasonBySubject = new HashMap<>();
 
     private UplinkLoans uplinkLoans = new UplinkLoans(Map.of());
@@ -261,7 +259,6 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                 new UplinkFailoverInput.UplinkPolled(
                         uplink,
                         dependencies.self(),
-                        // A healthy uplink needs no candidates.
                         uplink.health() == Health.HEALTHY
                                 ? List.of()
                                 : dependencies.lenderCandidates().get(),

@@ -7,10 +7,10 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Inspects and reconfigures the uplinks (NICs) that connect this server's bridges to the client
- * network. In an uplink failover, a server with a failed uplink (the borrower) tunnels its guest
- * traffic through another server (the lender). Queries return quickly. Changes are idempotent and
- * are applied in the order requested.
+ * Inspects and reconfigures the uplinks (NICs) that connect this server's bridges to the network on
+ * which clients reach the VMs. In an uplink failover, a server with a failed uplink (the borrower)
+ * tunnels its guest traffic through another server (the lender). Queries return quickly. Changes
+ * are idempotent and are applied in the order requested.
  */
 public interface Uplinks {
     /** Returns all bridges on this server except those that Belay uses internally. */
@@ -33,8 +33,8 @@ public interface Uplinks {
     CompletionStage<Void> prepareReroute(UplinkFailover failover);
 
     /**
-     * Routes the traffic of the bridge's guests through the lender. A repeated call also reroutes
-     * guests that were added in the meantime.
+     * Routes guest traffic through the lender, for the bridge that {@code failover} names. A
+     * repeated call also reroutes guests that were added in the meantime.
      */
     CompletionStage<Void> rerouteGuests(UplinkFailover failover);
 

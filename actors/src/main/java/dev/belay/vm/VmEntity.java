@@ -51,7 +51,6 @@ public final class VmEntity
     public record Request(VmInput.Request input, ActorRef<Reply<VmState>> replyTo)
             implements Message {}
 
-    /** A request together with the identity of the requester. */
     public record AuditedRequest(@WireName("by") AuditRecord audit, Request request)
             implements Message {}
 
@@ -285,8 +284,7 @@ public final class VmEntity
     }
 
     /**
-     * Processes a handover. If a user requested the handover and it does not take place, the
-     * pending switchover request is refused.
+     * Refuses the pending switchover if a user requested this handover and it does not take place.
      */
     private Effect<Object, VmState> onHandOverReady(VmState state, VmInput.SwitchoverReady input) {
         var audit = switchoverAudit.filter(_ -> input.userRequested());

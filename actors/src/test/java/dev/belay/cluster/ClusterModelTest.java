@@ -26,7 +26,6 @@ class ClusterModelTest {
         private final List<Entry> entries = new CopyOnWriteArrayList<>();
         private volatile Runnable listener = () -> {};
 
-        /** A read returns at most this many entries, even if more were requested. */
         private volatile int maxPageSize = Integer.MAX_VALUE;
 
         void append(Object event) {
@@ -61,8 +60,8 @@ class ClusterModelTest {
     }
 
     /**
-     * Returns an event that disarms the cluster (suspends automatic failover). Its timestamp is two
-     * days ahead of the local clock.
+     * Returns an event that suspends automatic failover. {@code DisarmCountdown} must ignore the
+     * event's timestamp, which is two days ahead.
      */
     private static ClusterEvent disarmedEvent(long disarmNumber) {
         var at = Instant.now().plus(Duration.ofDays(2));

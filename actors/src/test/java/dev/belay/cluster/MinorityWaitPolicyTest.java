@@ -14,9 +14,8 @@ class MinorityWaitPolicyTest {
     private long nowSeconds = 1_000;
 
     /**
-     * Polls the policy once per simulated second, and returns whether it is waiting at the end. The
-     * simulated node hosts VMs and is on the minority side of the Pekko cluster.
-     *
+     * Polls the policy once per simulated second. The node hosts VMs and is on the minority side of
+     * the Pekko cluster.
      * @param hasQuorum whether the node can nevertheless reach a Raft quorum
      */
     private boolean pollAndCheckWaiting(boolean hasQuorum, long seconds) {

@@ -79,8 +79,8 @@ class PartitionViewTest {
 
     /**
      * Charlie is lost, and the link between alpha and bravo is broken. If both alpha and bravo
-     * stayed members, gossip would never converge, and charlie could not be removed. The boolean
-     * argument says whether a node is lost.
+     * stayed members, gossip would never converge, and charlie could not be removed. The second
+     * argument of {@code shouldSpareFromDowning} says whether another node is being downed.
      */
     @Test
     void downsOneEndOfBrokenLinkWhenAnotherNodeIsLost() {

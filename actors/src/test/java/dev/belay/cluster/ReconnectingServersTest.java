@@ -8,9 +8,9 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * A server counts as reconnecting if it responds to probes again after a network outage, but its
- * cluster heartbeats have not resumed yet. In {@code probeSucceeds("41", 0)}, the arguments are the
- * run ID of the responding process and the time in seconds.
+ * A server is reconnecting if it responds to probes again after a network outage, but its cluster
+ * heartbeats have not resumed. {@code probeSucceeds} takes the run ID (PID) of the responding
+ * process and the time in seconds. SILENT means that a probe got no response.
  */
 class ReconnectingServersTest {
     private static final String ALPHA_ADDRESS = "192.0.2.11";
@@ -60,8 +60,8 @@ class ReconnectingServersTest {
     }
 
     /**
-     * A new run ID means a new process. The old process will never reconnect and must be removed
-     * from the cluster.
+     * After a node restarts, its old process will never reconnect and must be removed from the
+     * cluster.
      */
     @Test
     void restartedProcessIsNotReconnecting() {
@@ -71,7 +71,7 @@ class ReconnectingServersTest {
         assertThat(isReconnectingAtSecond(2)).isFalse();
     }
 
-    /** The run ID is the PID, which can repeat after a restart in a container. */
+    /** A PID can repeat after a restart in a container. */
     @Test
     void refusedConnectionImpliesRestartEvenIfRunIdIsUnchanged() {
         probeSucceeds("1", 0);

@@ -55,7 +55,6 @@ public final class Samples {
     /** A VM at level RESTART with one mirrored disk. */
     public static final VmSpec MIRROR_SPEC = spec(WEB, DiskKind.MIRRORED);
 
-    /** A VM at level SYSTEM (lockstep) with one mirrored disk. */
     public static final VmSpec LOCKSTEP_SPEC = MIRROR_SPEC.withLevel(ProtectionLevel.SYSTEM);
 
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);

@@ -68,9 +68,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Applies every input to every VM state and server state, and checks the invariants. Some inputs
- * refer to the VM's current replica, and others refer to a replica with a different epoch, server
- * or incarnation.
+ * Applies every input to every VM state and server state, and checks the invariants. The inputs
+ * refer both to the VM's current replica and to replicas with another epoch, server or incarnation.
  */
 class StateInputMatrixTest {
     private static final FailureHistory FAILED_TWICE =

@@ -50,12 +50,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Feeds random sequences of inputs (walks) to the VM and server state machines, and checks their
- * invariants. Each walk ends by simulating a healthy cluster, after which the state must have
- * converged.
+ * Feeds random input sequences (walks) to the VM and server state machines and checks their
+ * invariants. Each walk ends in a healthy cluster, where the state must converge. Going solo means
+ * that one replica of a pair (the winner) continues alone.
  *
- * <p>The lowest seeds use only basic inputs. Higher seed ranges add spec changes, then disk
- * changes, and then disk jobs. Rerun a single seed with {@code -Dseed=N}.
+ * <p>Successive seed ranges add spec changes, disk changes and disk jobs. Rerun one seed with
+ * {@code -Dseed=N}.
  */
 class WalkTest {
     private static final int BASIC_WALKS = 800;
@@ -64,9 +64,6 @@ class WalkTest {
 
     private static final int DISK_CHANGE_WALKS = 400;
 
-    /**
-     * From this seed on, walks also include disk jobs (backups) and {@code UndoRevert} requests.
-     */
     private static final int FIRST_DISK_JOB_SEED = 10_000;
 
     private static final int RANDOM_STEPS = 200;

@@ -11,8 +11,9 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * In calls to {@code samples}, {@code Optional.empty()} selects the whole server. Passing {@code
- * true} selects a day of five-minute averages, and {@code false} an hour of raw samples.
+ * Tests the load history of a server and its VMs. The first argument of {@code samples} selects a
+ * VM, or the whole server if empty. The second selects a day of five-minute averages if true, or an
+ * hour of raw samples if false.
  */
 class LoadHistoryTest {
     private final LoadHistory history = new LoadHistory();

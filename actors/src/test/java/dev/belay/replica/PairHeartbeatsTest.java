@@ -49,10 +49,9 @@ class PairHeartbeatsTest {
                     LEASE_DURATION,
                     (_, _) -> {});
 
-    /** The sender of each heartbeat that did not acknowledge the peer's heartbeats. */
+    /** Each of these four lists records the senders of one kind of message. */
     private final List<ReplicaId> heartbeatsWithoutAck = new CopyOnWriteArrayList<>();
 
-    /** The sender of each heartbeat that acknowledged the peer's heartbeats. */
     private final List<ReplicaId> heartbeatsWithAck = new CopyOnWriteArrayList<>();
 
     private final List<ReplicaId> extensionRequests = new CopyOnWriteArrayList<>();
@@ -321,9 +320,9 @@ class PairHeartbeatsTest {
     }
 
     /**
-     * A server that gets no reply from the quorum must delay its loss report. That server may be
-     * able to send but not receive, and would then time out long before its healthy peer. The delay
-     * lets the healthy peer report first and continue.
+     * A server that gets no replies from the quorum may be able to send but not receive. It would
+     * then time out long before its healthy peer. It therefore delays its report, so that the peer
+     * reports first and continues.
      */
     @Test
     void replicaWithoutQuorumReportsLossLaterThanItsPeer() {

@@ -26,8 +26,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how a server checks the VMs that could fail over to it (the candidates) for missing
- * prerequisites.
+ * Tests a server's check for missing prerequisites. Candidates are the VMs that could fail over to
+ * that server.
  */
 class FailoverCheckTest {
     private static final ActorTestKit KIT =

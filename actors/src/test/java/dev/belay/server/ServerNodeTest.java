@@ -210,9 +210,9 @@ class ServerNodeTest {
     }
 
     /**
-     * A server that shuts down ({@code Leave}) powers off its guests. If it reported that a guest
-     * had powered itself off, Belay would never restart that VM. The test sends a guest panic event
-     * only to mark the end of the reports.
+     * On {@code Leave}, the server shuts down and powers off its guests. If it reported that a
+     * guest had powered itself off, Belay would never restart that VM. The test sends a panic event
+     * last, only to detect when all reports have arrived.
      */
     @Test
     void serverShutdownIsNotReportedAsGuestPowerOff() throws Exception {

@@ -131,8 +131,8 @@ class SwitchoverTest {
         requestSwitchover();
         isBetaReachable = false;
 
-        // The first handover is for a different pair, and the second was not requested by a user.
-        // Neither triggers the reply.
+        // Neither input triggers the reply: the first is for a different pair, and the second was
+        // not requested by a user.
         deliver(new VmInput.SwitchoverReady(secondary, primary, true));
         deliver(new VmInput.SwitchoverReady(primary, secondary, false));
         replies.expectNoMessage(Duration.ofMillis(20));

@@ -212,7 +212,7 @@ class VmEntityTest {
         vmEntity.restart();
 
         int startCount = 0;
-        while (startCount < 2) { // The command is sent once before the restart and once after it.
+        while (startCount < 2) { // The action is dispatched before and again after the restart.
             if (actions.receiveMessage() instanceof VmAction.StartReplica start) {
                 assertThat(start)
                         .isEqualTo(new VmAction.StartReplica(replicaId, spec, DiskHistory.NONE));

@@ -206,7 +206,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         } finally {
             context.staging().releaseDirectory(stagingDirectory);
             // Clean up only if the create request was never sent. Otherwise the VM may exist
-            // despite the failure, and the periodic tasks handle any cleanup.
+            // despite the failure, so any cleanup is left to periodic background tasks.
             if (!vmMayExist) {
                 Directories.delete(stagingDirectory);
                 lockedDomain.abandon();

@@ -10,13 +10,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). Belay might have
- * retained the domain's definition and disks from an earlier adoption. The retained disks can be
- * newer than libvirt's files. In that case, silently using libvirt's files would boot the VM from
- * outdated data.
- *
+ * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). Belay may have
+ * retained disks from an earlier adoption ("orphaned" disks). If they are newer than libvirt's
+ * files, using those files would boot the VM from outdated data.
  * @param choice the user's choice: {@code original} for libvirt's files, {@code kept} for the
- *     retained disks, or an epoch number to select one of several retained sets
+ * retained disks, or an epoch number to select one of several retained sets
  */
 record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) {
     /** Returns the retained disks to use, or empty to use libvirt's files. This method blocks. */
@@ -31,7 +29,8 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
             return Optional.empty();
         }
         var removedDefinition = domain.removedDefinition();
-        // Fall back to the current name, because Belay 0.3.0 did not record former names.
+        // Fall back to the VM's current name, because Belay 0.3.0 did not record the names under
+        // which a domain was adopted.
         var formerNames =
                 domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
         var candidates = new ArrayList<RetainedDisks>();

@@ -194,8 +194,8 @@ record DiskTransfer(LibvirtJobContext context) {
     }
 
     /**
-     * Runs the task when the server's queue of bulk jobs has a free slot. A task that copies
-     * nothing but the small UEFI and TPM files runs immediately.
+     * Runs the task in the server's queue for large disk jobs. A task that copies only the small
+     * UEFI and TPM files bypasses the queue.
      */
     void runInBulkQueue(VmSpec spec, Await.Step copyTask) throws IOException {
         if (!mirrorsGuestDisks(spec)) {

@@ -27,8 +27,8 @@ import java.util.function.Function;
 
 /**
  * The services and checks shared by three jobs: adopting a libvirt domain (putting it under Belay's
- * control), redefining it, and releasing it back to libvirt. Any method that queries the cluster
- * blocks.
+ * control), redefining it, and releasing it back to libvirt. Methods block while they query the
+ * cluster.
  */
 public record LibvirtJobContext(
         ApiContext api,
@@ -79,8 +79,8 @@ public record LibvirtJobContext(
     }
 
     /**
-     * Checks that this server can run the VM. In a cluster with several servers, also checks that
-     * at least one other server can run it. Throws if either check fails.
+     * Throws unless this server can run the VM and, if there are other servers, at least one of
+     * them can too.
      */
     void requireEligibleServers(VmSpec spec) {
         var serverQueries = api.servers();

@@ -56,8 +56,8 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                                     currentSpec.name(),
                                     new VmInput.ChangeSpec(newSpec, Optional.of(currentSpec)));
             if (newSpec.adopted().equals(currentSpec.adopted())) {
-                // Rewrite the local definition here. The edit changed only the XML formatting, so
-                // the cluster's definition is unchanged and DomainReconciler will not act.
+                // Only the XML formatting changed, so DomainReconciler will see no change and will
+                // not rewrite the local definition.
                 lockedDomain.redefine(newSpec);
             }
             return "%s now has the definition from %s on all servers."

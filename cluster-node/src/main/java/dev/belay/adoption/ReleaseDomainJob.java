@@ -26,9 +26,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Returns a stopped VM to libvirt on this server, undoing its adoption by Belay. Any disks that
- * Belay mirrors are copied to new files, because libvirt's original files are outdated. {@link
- * #run} blocks.
+ * Hands a stopped VM back to libvirt on this server, undoing its adoption by Belay. Mirrored disks
+ * are copied to new files, because libvirt's original files are outdated. {@link #run} blocks.
  */
 public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     private static final Path LIBVIRT_IMAGES_DIR = Path.of("/var/lib/libvirt/images");
@@ -185,8 +184,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     }
 
     /**
-     * Restores the TPM state. The state must be at a fixed path, so the outdated file is moved
-     * aside first.
+     * Moves the outdated TPM state aside first, because the restored state must be at the same
+     * path.
      */
     private static void restoreTpm(Path tpmDisk, Path stateFile, String timestamp)
             throws IOException {

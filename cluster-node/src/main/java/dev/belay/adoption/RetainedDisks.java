@@ -39,9 +39,9 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
     /**
      * Returns whether the spec uses one of the outdated original files.
      *
-     * <p>An outdated file is recognized by its path: when Belay hands a VM back to libvirt, the
-     * up-to-date disks get new paths. The TPM file keeps its path even when it is up to date. It is
-     * therefore considered only if no other disk was retained.
+     * <p>Comparing paths is enough, because up-to-date disks get new paths when Belay hands a VM
+     * back to libvirt. The TPM file always keeps its path, so it counts only if no other disk was
+     * retained.
      */
     boolean supersedesFilesOf(VmSpec spec) {
         return spec.disks().stream()

@@ -33,8 +33,8 @@ public final class BackupChain {
     private BackupChain() {}
 
     /**
-     * Returns the backups that the given backup depends on, nearest first. The last ancestor may no
-     * longer exist.
+     * Returns the backups that the given backup depends on, nearest first. The last one in the list
+     * may be missing from disk.
      */
     static List<BackupDirectory> ancestors(BackupDirectory backup) {
         return Stream.iterate(

@@ -66,7 +66,7 @@ public record BackupDirectory(Path path) {
     }
 
     /**
-     * Returns whether this is a backup. A matching directory name is enough, because a damaged
+     * Returns true even for an empty directory that is named like a backup, because a damaged
      * backup may have lost its files.
      */
     public boolean looksLikeBackup() {
@@ -255,10 +255,7 @@ public record BackupDirectory(Path path) {
         }
     }
 
-    /**
-     * Returns the virtual size of an image in bytes; empty if the image is not a readable qcow2
-     * file.
-     */
+    /** Returns empty if the image is not a readable qcow2 file. */
     public Optional<Long> virtualSizeBytes(String imageName) {
         if (!Files.isRegularFile(path.resolve(imageName))) {
             return Optional.empty();

@@ -241,8 +241,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Returns whether the backup has no origin, or belongs to the same series of an unrelated VM
-     * that had the same name.
+     * Returns whether the backup has no origin, or comes from an unrelated VM with the same VM name
+     * and series name.
      */
     private boolean isUnrelated(BackupDirectory backup, Origin newestOrigin) {
         return backup.origin().isEmpty()

@@ -30,8 +30,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
     }
 
     /**
-     * Verifies every file of the backup and, if the backup is incremental, the images of its
-     * ancestors.
+     * Verifies every file of the backup. For an incremental backup, also verifies the disk images
+     * of the earlier backups that it depends on (its ancestors).
      */
     public static BackupVerification verify(
             BackupDirectory backup, Consumer<ByteProgress> progress) {

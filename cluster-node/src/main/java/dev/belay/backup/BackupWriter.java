@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes one backup. Its directory has a temporary name until all files are complete and flushed.
- * Any method that accesses files blocks.
+ * All file access is blocking.
  */
 public final class BackupWriter {
     public static final String RETENTION_PAUSED_WARNING =
@@ -179,7 +179,6 @@ public final class BackupWriter {
         return Path.of(finalPath + BackupDirectory.UNFINISHED_SUFFIX);
     }
 
-    /** Returns the final path of the backup. */
     public Path finalPath() {
         return finalPath;
     }
@@ -215,8 +214,8 @@ public final class BackupWriter {
     }
 
     /**
-     * Writes the specification and the checksums, and gives the directory its final name. The
-     * backup is durable when this method returns.
+     * Writes the VM's specification and the file checksums, and gives the directory its final name.
+     * The backup is durable when this method returns.
      */
     public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress)
             throws IOException {

@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 
 /** Lists, verifies and removes backups on this server's file systems. */
 public final class LocalBackupStore implements BackupStore {
-    /** Keeps the list small enough to be sent to another node in one message. */
+    /** Keeps a list of backups small enough to be sent to another node in one message. */
     private static final int MAX_LISTED_BACKUPS = 200;
 
     /** Limits how many threads can get stuck when the storage hangs. */
@@ -80,7 +80,8 @@ public final class LocalBackupStore implements BackupStore {
                     }
                 }
             }
-            // Snapshots sort first, so that the limit drops ordinary backups rather than snapshots.
+            // Snapshots sort first, so that MAX_LISTED_BACKUPS drops ordinary backups rather than
+            // snapshots.
             return backups.stream()
                     .sorted(
                             Comparator.comparing(

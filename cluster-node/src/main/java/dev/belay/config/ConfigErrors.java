@@ -103,7 +103,6 @@ public final class ConfigErrors {
         return errors.stream().noneMatch(ConfigError::isPermanent);
     }
 
-    /** Returns the distinct error messages, sorted by file and line. */
     List<String> messages() {
         return errors.stream()
                 .sorted(

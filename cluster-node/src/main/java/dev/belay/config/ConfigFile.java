@@ -90,8 +90,8 @@ public record ConfigFile(
             return validate(
                     standalone, STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
         } catch (InvalidConfigException _) {
-            // Invalid environment variables must not prevent the inspection. The node reports them
-            // when it starts.
+            // Ignore invalid environment variables, so that the machine can still be inspected. The
+            // node reports them when it starts.
             var noEnvironment = ConfigResolveOptions.defaults().setUseSystemEnvironment(false);
             return validate(
                     withDefaults(standalone).resolve(noEnvironment),
@@ -168,8 +168,8 @@ public record ConfigFile(
                         apiEndpoint.orElseThrow());
             }
         } catch (ConfigException e) {
-            // If an error has already been recorded, skip this exception. It may only be a
-            // consequence of that error, such as a value of the wrong type.
+            // After an earlier error, such as a value of the wrong type, this exception may be a
+            // mere consequence.
             if (errors.isEmpty()) {
                 errors.add(e);
             }

@@ -27,7 +27,6 @@ record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
         return new DurationSetting(1000, false);
     }
 
-    /** Returns a setting type for durations of minutes or hours. */
     static DurationSetting typicallyMinutesOrHours() {
         return new DurationSetting(1000, true);
     }

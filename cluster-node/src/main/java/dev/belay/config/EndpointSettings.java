@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
 
-/** Reads the admin endpoint's settings ({@code belay.http}) and the files that they refer to. */
+/** Reads the HTTP API's settings ({@code belay.http}) and the files that they refer to. */
 final class EndpointSettings {
     private static final String ADDRESS = "belay.http.address";
     private static final String PORT = "belay.http.port";
@@ -82,8 +82,8 @@ final class EndpointSettings {
     }
 
     /**
-     * Loads a file. A failure is recorded as a transient error, because the file may be created or
-     * replaced before the next start.
+     * Records a load failure as transient, because the file may be created or replaced before the
+     * node's next start.
      */
     private <T> Optional<T> loadOrRecordError(String setting, FileLoader<T> loader) {
         try {

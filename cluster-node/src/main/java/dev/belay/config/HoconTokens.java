@@ -4,10 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/**
- * Splits HOCON text into raw tokens. This is needed because the HOCON library exposes only parsed
- * values.
- */
+/** Splits HOCON text into raw tokens, which the HOCON library does not expose. */
 final class HoconTokens {
     enum Kind {
         WORD,

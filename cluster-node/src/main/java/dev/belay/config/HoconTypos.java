@@ -14,8 +14,8 @@ import java.util.regex.Pattern;
  */
 final class HoconTypos {
     /**
-     * A {@code #} directly after one of these values is assumed to start a deliberate comment,
-     * except in a fence agent's options.
+     * A {@code #} directly after a number or Boolean value is assumed to start a deliberate
+     * comment, except in a fence agent's options.
      */
     private static final Pattern NUMBER_OR_BOOLEAN =
             Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
@@ -67,10 +67,7 @@ final class HoconTypos {
         errors.addAll(scanner.silentErrors);
     }
 
-    /**
-     * Reports the likely reasons why the HOCON parser rejected the text. There may be none to
-     * report.
-     */
+    /** Reports any typos that may explain why the HOCON parser rejected the text. */
     static void explainParseFailure(String text, ConfigErrors errors) {
         var scanner = new HoconTypos();
         scanner.scan(text);

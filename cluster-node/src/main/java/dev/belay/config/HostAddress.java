@@ -53,7 +53,7 @@ public final class HostAddress {
                 .orElse(address);
     }
 
-    /** Returns whether the text is a loopback IP address. Host names are not resolved. */
+    /** Returns false for any host name, because names are not resolved. */
     static boolean isLoopback(String address) {
         return parseIp(address).filter(InetAddress::isLoopbackAddress).isPresent();
     }
@@ -86,14 +86,14 @@ public final class HostAddress {
                                                 .formatted(text)));
     }
 
-    /** Validates the address on which the admin endpoint listens. */
+    /** Validates the address on which the HTTP API listens. */
     static Optional<String> validateListenAddress(String text) {
         return text.equals("*")
                 ? Optional.of("use 0.0.0.0 to listen on all addresses")
                 : validate(text, "set the port in belay.http.port");
     }
 
-    /** Validates the mail server's address. An empty string is valid and disables mail. */
+    /** An empty string is valid and disables mail. */
     static Optional<String> validateMailServer(String text) {
         return text.isEmpty()
                 ? Optional.empty()

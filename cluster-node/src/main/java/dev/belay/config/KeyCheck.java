@@ -36,9 +36,9 @@ record KeyCheck(Config config, ConfigErrors errors) {
     }
 
     /**
-     * Returns whether a library defines the key. Returns false for the name of a Belay settings
-     * group, such as {@code http}. Otherwise, the system property {@code http.proxyHost} would make
-     * {@code http} look like a library's key.
+     * Returns whether a top-level key configures a library. The names of Belay's own setting groups
+     * never count; otherwise the system property {@code http.proxyHost} would make {@code http}
+     * look like a library's key.
      */
     private static boolean isLibraryKey(String key) {
         return !KnownKeys.isGroup(key) && ConfigFactory.defaultReference().root().containsKey(key);

@@ -73,7 +73,6 @@ public record MailAccount(
         return Stream.of(text.split(",", -1)).map(String::strip).toList();
     }
 
-    /** Checks that the mail settings are consistent with each other. */
     static void checkConsistency(Config config, ConfigErrors errors) {
         if (!Stream.of("to", "server", "tls").allMatch(key -> isSettingValid(config, key))) {
             return; // KeyCheck has already reported the invalid value.

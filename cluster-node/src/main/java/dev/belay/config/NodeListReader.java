@@ -181,10 +181,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 fields.getOrDefault(API, ""));
     }
 
-    /**
-     * Returns the cluster port, or 0 if the setting is invalid. {@link KeyCheck} reports that
-     * error.
-     */
+    /** Returns 0 if the setting is invalid. {@link KeyCheck} reports that error. */
     private int clusterPort() {
         try {
             return config.getInt("belay.cluster.port");

@@ -31,8 +31,9 @@ import java.util.stream.Stream;
  * Provides typed access to a node's validated configuration. Methods that take a key expect it
  * without the leading "belay.".
  *
- * <p>Some keys use other terms than the code: "leash" is the watchdog, "lifeline" is a liveness
- * port, and "proofs" are cached preflight results.
+ * <p>In the keys, "leash" is the watchdog, "lifeline" is the liveness port, "calm" covers repeated
+ * or simultaneous server failures, and "proofs" are the cached results of the lockstep self-test
+ * ("preflight").
  */
 public final class NodeSettings {
     private static final int MIB = 1024 * 1024;
@@ -54,15 +55,12 @@ public final class NodeSettings {
         return new NodeSettings(ConfigFile.read(file));
     }
 
-    /**
-     * Returns the default settings of a standalone server. They are used to inspect a machine that
-     * has no configuration file yet.
-     */
+    /** Returns settings for inspecting a machine that has no configuration file yet. */
     public static NodeSettings standaloneDefaults() {
         return new NodeSettings(ConfigFile.standaloneDefaults());
     }
 
-    /** Returns the list of the cluster's nodes, not a file system directory. */
+    /** Returns the cluster's nodes. */
     public NodeDirectory nodeDirectory() {
         return file.nodeDirectory();
     }
@@ -289,7 +287,6 @@ public final class NodeSettings {
         return file.fenceAgents();
     }
 
-    /** Returns the account for sending alerts, or empty if mail is not configured. */
     public Optional<MailAccount> mail() {
         return MailAccount.of(config);
     }

@@ -42,7 +42,6 @@ public record SavedMembers(
                 name, true, raftId, 0, List.of(new Member(name, false, address, raftId)));
     }
 
-    /** Returns the initial list for a node that has just joined. */
     public static SavedMembers fromJoinResponse(ServerName name, Config response) {
         var nodes =
                 response.getConfigList("nodes").stream().map(SavedMembers::parseMember).toList();

@@ -11,8 +11,8 @@ import java.util.Set;
 /** Checks that the settings are consistent with each other. */
 record SettingConstraints(Config config, ConfigErrors errors) {
     /**
-     * A disk mirror is polled four times per timeout, so this minimum keeps the polls at least 10
-     * ms apart.
+     * A disk mirror is polled four times per heartbeat timeout, so this minimum keeps the polls at
+     * least 10 ms apart.
      */
     private static final Duration MIN_MIRROR_HEARTBEAT_TIMEOUT = Duration.ofMillis(40);
 

@@ -94,7 +94,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
         return checks.stream().map(Check::subject).toList();
     }
 
-    /** Attributes the timeouts to overload, which is the likely cause if most checks time out. */
+    /** If most checks time out, the likely cause is overload. */
     private static Finding machineBusyFinding(List<Check> timedOut) {
         return Finding.unknown(
                 "machine",

@@ -96,9 +96,8 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
 
     /**
      * Evaluates the probes of one node.
-     *
-     * @param replicaLivenessPort a port that is open only while the node runs VMs. A refused
-     *     connection to this port is not an error.
+     * @param replicaLivenessPort open only while the node runs VMs, so a refused connection is not
+     * an error
      */
     static Finding evaluate(Node node, Map<Integer, PortStatus> statuses, int replicaLivenessPort) {
         var subject = "node " + node.name();

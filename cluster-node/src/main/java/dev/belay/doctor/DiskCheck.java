@@ -89,8 +89,8 @@ final class DiskCheck implements Check {
     }
 
     /**
-     * Reports a disk that is not mounted. Data written to its mount point now would be hidden once
-     * the disk is mounted.
+     * A missing mount counts as broken, because data written to the mount point would be hidden
+     * once the disk is mounted.
      */
     static Finding notMountedFinding(Path directory, Path mount) {
         return Finding.bad(

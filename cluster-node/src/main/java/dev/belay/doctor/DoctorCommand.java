@@ -76,12 +76,7 @@ public final class DoctorCommand implements Callable<Integer> {
         return findings.stream().anyMatch(finding -> finding.verdict() == Verdict.BAD) ? 1 : 0;
     }
 
-    /**
-     * The output format of {@code --json}. Scripts depend on the field names.
-     *
-     * @param about the finding's subject
-     * @param fact the finding's description
-     */
+    /** The output format of {@code --json}. Scripts depend on the field names. */
     record JsonFinding(String about, String verdict, String fact, @Nullable String remedy) {
         private static JsonFinding of(Finding finding) {
             return new JsonFinding(

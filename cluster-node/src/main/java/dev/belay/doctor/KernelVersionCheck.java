@@ -8,7 +8,10 @@ final class KernelVersionCheck implements Check {
     private static final String SUBJECT = "kernel";
     private static final Pattern VERSION = Pattern.compile("^(\\d{1,4})\\.(\\d{1,4})");
 
-    /** With KVM, QEMU's default CPU models need Linux 4.5. Belay's packet filter needs only 4.2. */
+    /**
+     * With KVM, QEMU's default CPU models need Linux 4.5. Belay's packet filter needs only Linux
+     * 4.2.
+     */
     private static final int MIN_VERSION = 4_05;
 
     /**

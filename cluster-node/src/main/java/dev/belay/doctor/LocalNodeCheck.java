@@ -25,8 +25,8 @@ final class LocalNodeCheck implements Check {
         record Failure(String reason) implements QueryResult {}
 
         /**
-         * The API requires a token, or is configured for HTTPS. An HTTPS API is not contacted, so
-         * the node may not be running.
+         * The API requires a token or HTTPS. An HTTPS API is not contacted, so it is unknown
+         * whether the node is running.
          */
         record CredentialsRequired() implements QueryResult {}
 
@@ -69,10 +69,7 @@ final class LocalNodeCheck implements Check {
         return evaluate(queryOnce());
     }
 
-    /**
-     * Returns false if the connection to the node's API was refused. Always returns true for an
-     * HTTPS API, which is not contacted.
-     */
+    /** Returns false only if the connection to the node's API was refused. */
     boolean mayBeRunning() {
         return !(queryOnce() instanceof QueryResult.NotRunning);
     }

@@ -204,8 +204,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
                 if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
                     isAnyPortUsedByBelay = true;
                 } else if (!conflict.owners().isEmpty() || !requiredPort.protocol().equals("udp")) {
-                    // Do not report a UDP port that has no owning process. It may belong to one of
-                    // Belay's tunnels, whose ports the kernel owns.
+                    // An ownerless UDP port is not reported, because it may belong to one of
+                    // Belay's kernel tunnels.
                     findings.add(portInUseFinding(requiredPort, conflict.owners(), isRoot));
                 }
             }

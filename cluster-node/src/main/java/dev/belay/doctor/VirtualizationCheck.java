@@ -119,6 +119,9 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         }
     }
 
+    /**
+     * Rates missing KVM as broken (BAD) if a setting requires KVM, otherwise as degraded (POOR).
+     */
     static Finding evaluateDeviceAccess(KvmState state, Optional<String> settingThatRequiresKvm) {
         if (state.canOpenDevice()) {
             return Finding.good(SUBJECT, "Hardware virtualization (KVM) is available.");

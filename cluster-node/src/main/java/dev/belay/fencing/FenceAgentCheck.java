@@ -32,9 +32,7 @@ public final class FenceAgentCheck {
 
     /**
      * The result of a test.
-     *
      * @param wasTested false if the agent cannot be tested safely
-     * @param reportsPoweredOff whether the agent reported the server as powered off
      * @param error why the agent is unusable, or empty if no problem was found
      */
     public record Result(boolean wasTested, boolean reportsPoweredOff, Optional<String> error) {
@@ -46,8 +44,8 @@ public final class FenceAgentCheck {
     }
 
     /**
-     * Tests the agent. This method blocks. It may run the agent twice, for its metadata and for the
-     * status, each time with the full timeout.
+     * Tests the agent. This method blocks. The agent may run twice, once to print its metadata and
+     * once for the {@code status} action. The timeout applies to each run.
      */
     public Result test(FenceAgentSettings agent, Duration timeout) throws InterruptedException {
         var program = agent.program();

@@ -124,7 +124,7 @@ public final class FenceAgentMetadata {
                         case "action" ->
                                 actions.add(nullToEmpty(xml.getAttributeValue(null, "name")));
                         default -> {
-                            // Other elements, such as parameters, are irrelevant.
+                            // Ignore other elements.
                         }
                     }
                 } else if (event == XMLStreamConstants.END_ELEMENT

@@ -50,12 +50,6 @@ public final class FenceAgentMonitor implements AutoCloseable {
     /** The latest error of each server's agent, or "" if the agent works. */
     private final Map<String, String> errorsByServer = new ConcurrentHashMap<>();
 
-    /**
-     * Creates the monitor.
-     *
-     * @param agentProgram is notified if an agent is configured for the wrong machine
-     * @param isResponding tests whether a server currently responds to this node
-     */
     public FenceAgentMonitor(
             NodeDirectory nodeDirectory,
             Map<ServerName, FenceAgentSettings> agents,

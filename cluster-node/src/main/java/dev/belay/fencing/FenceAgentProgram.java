@@ -39,8 +39,8 @@ public final class FenceAgentProgram implements FenceAgent {
     private final FenceAgentLock lock;
 
     /**
-     * The servers that were visibly running when their agent reported "off". Such an agent controls
-     * the wrong machine.
+     * The servers that were known to be running when their agent reported "off". Such an agent
+     * controls the wrong machine.
      */
     private final Set<ServerName> serversWithMisconfiguredAgent = ConcurrentHashMap.newKeySet();
 

@@ -25,7 +25,7 @@ public final class FenceAgentReport {
         this.file = dataDir.resolve(FILE_NAME);
     }
 
-    /** Saves the test results. A server whose agent works maps to an empty string. */
+    /** Saves the test results. An empty string means that the server's agent works. */
     void write(Map<String, String> errorsByServer) {
         var properties = new Properties();
         properties.putAll(errorsByServer);

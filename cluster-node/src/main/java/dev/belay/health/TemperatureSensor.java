@@ -132,10 +132,7 @@ public final class TemperatureSensor implements Sensor {
                         limit >= MIN_LIMIT_MILLIDEGREES && limit <= MAX_LIMIT_MILLIDEGREES);
     }
 
-    /**
-     * Returns a name based on the chip's device. The chip's own number is unsuitable, because it
-     * can change at every boot.
-     */
+    /** Names the chip after its device, because its hwmon number can change at every boot. */
     private static String stableName(Path chipDir) {
         var chipType = KernelFiles.readText(chipDir.resolve("name")).orElse("");
         try {

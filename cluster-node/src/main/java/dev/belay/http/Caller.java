@@ -57,7 +57,7 @@ public record Caller(
                     "",
                     Optional.empty());
 
-    /** A local process of root or of the node's own user. */
+    /** A process on this machine that runs as root or as the same user as the node. */
     public static final Caller ROOT =
             new Caller("root", Permissions.ALL, true, "", "", Optional.empty());
 
@@ -92,7 +92,6 @@ public record Caller(
         return new Caller(name, permissions, isUnrestricted, remoteAddress, authMethod, expiresAt);
     }
 
-    /** Returns the audit event that attributes the request to this caller. */
     public AuditRecord auditRecord(Object request) {
         return auditRecordForType(request.getClass());
     }
@@ -113,10 +112,7 @@ public record Caller(
         return permissions.appliesTo(vm.value());
     }
 
-    /**
-     * Returns how to refer to the VM in a message. The VM's name is hidden if the caller may not
-     * access it.
-     */
+    /** Describes the VM for a message, omitting its name if the caller may not access it. */
     public String describeVm(VmName vm) {
         return canAccess(vm) ? "VM '%s'".formatted(vm) : "a VM that you cannot access";
     }
@@ -138,9 +134,7 @@ public record Caller(
         }
     }
 
-    /**
-     * Returns the error for an inaccessible VM. The error does not reveal whether the VM exists.
-     */
+    /** Returns an error that does not reveal whether the VM exists. */
     public Problem accessDeniedProblem(String vm) {
         return forbidden(
                 "You do not have access to VM '%s': %s has the role %s"

@@ -94,7 +94,7 @@ public final class HandlerGroup {
                 .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Polls until the condition is true. Returns false on timeout. */
+    /** Returns false on timeout. */
     public static boolean pollUntil(Duration timeout, BooleanSupplier condition) {
         return callBlocking(() -> Await.until(timeout, POLL_INTERVAL_MILLIS, condition));
     }

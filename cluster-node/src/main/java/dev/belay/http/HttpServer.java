@@ -76,8 +76,8 @@ public final class HttpServer {
     }
 
     /**
-     * Serves one connection, and completes when the connection closes. Both socket addresses are
-     * attached to each request, because Pekko provides only the remote address.
+     * Completes when the connection closes. The local and remote socket addresses are attached to
+     * each request, because Pekko provides only the remote address.
      */
     private static CompletionStage<Done> serveConnection(
             IncomingConnection connection,

@@ -81,7 +81,7 @@ public record QueryParameters(Map<String, List<String>> values) {
                 return number;
             }
         } catch (NumberFormatException e) {
-            // Refused below, like a number out of range.
+            // The exception below also covers this case.
         }
         var range =
                 max == Long.MAX_VALUE

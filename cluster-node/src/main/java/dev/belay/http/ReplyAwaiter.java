@@ -76,7 +76,7 @@ public record ReplyAwaiter(Duration timeout) {
                     if (!reply.isDone()) {
                         // Measure the remaining two thirds of the timeout from now. On a busy
                         // machine, this callback may run so late that the original deadline leaves
-                        // no time for the check.
+                        // no time for stateIfApplied.
                         reply.orTimeout(2 * oneThirdMillis, TimeUnit.MILLISECONDS);
                         stateIfApplied
                                 .get()

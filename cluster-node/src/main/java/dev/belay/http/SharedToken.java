@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 public final class SharedToken {
     private static final Logger LOG = LoggerFactory.getLogger(SharedToken.class);
 
-    /** Matches valid bearer tokens. The minimum length prevents guessing. */
+    /** Requires at least 16 characters, so that a token is hard to guess. */
     private static final Pattern TOKEN_PATTERN = Pattern.compile("[A-Za-z0-9._~+/-]{16,}=*");
 
     private static final String MAC_ALGORITHM = "HmacSHA256";

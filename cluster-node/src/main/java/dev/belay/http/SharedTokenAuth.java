@@ -68,11 +68,6 @@ public final class SharedTokenAuth {
         return MessageDigest.isEqual(expected.getBytes(UTF_8), actual.getBytes(UTF_8));
     }
 
-    /**
-     * Returns the error response for an unauthenticated request.
-     *
-     * @param hasAccounts whether the cluster has user accounts
-     */
     public static Problem unauthorized(boolean sentInvalidCredentials, boolean hasAccounts) {
         return hasAccounts
                 ? new Problem(

@@ -178,8 +178,8 @@ final class WebConsoleFiles extends AllDirectives {
     }
 
     /**
-     * Reads a library's version from its Maven metadata. Resource paths contain the version, and
-     * this lookup avoids repeating it in the code.
+     * Reads a library's version from its Maven metadata, so that resource paths need not hard-code
+     * it.
      */
     private static String libraryVersion(String artifact) {
         var pomProperties = "/META-INF/maven/" + artifact + "/pom.properties";

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Parses and quotes single values from another hypervisor's VM description. The values are
+ * Parses and quotes individual values from another hypervisor's VM description. The values are
  * untrusted and may be of any length.
  */
 final class DescriptionValues {

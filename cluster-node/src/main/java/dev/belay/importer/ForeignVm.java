@@ -73,7 +73,7 @@ public record ForeignVm(
         }
     }
 
-    /** A Proxmox volume. Its file may have been copied next to the description. */
+    /** A Proxmox volume. A copy of its file may be in the same directory as the description. */
     public record ProxmoxVolume(String reference) implements DiskLocation {}
 
     /**

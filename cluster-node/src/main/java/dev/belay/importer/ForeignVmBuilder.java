@@ -87,7 +87,6 @@ final class ForeignVmBuilder {
                 "Create a VM with belay vm create, and copy the container's data to it.");
     }
 
-    /** Rejects a logical sector size other than 512. An unspecified size is accepted. */
     static void checkSectorSize(String diskLabel, String sectorBytes) {
         if (!sectorBytes.isEmpty() && !sectorBytes.equals("512")) {
             throw new ImportException(

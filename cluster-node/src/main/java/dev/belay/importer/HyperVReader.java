@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 
 /**
  * Converts a Hyper-V configuration to a {@link ForeignVm}. The configuration is a tree in which
- * each device's key is its GUID between underscores.
+ * each device's key is its GUID enclosed in underscores.
  */
 final class HyperVReader {
     private static final String BIOS_KEY = "_ac6b8dc1-3257-4a70-b1b2-a9c9215659ad_";
@@ -35,7 +35,10 @@ final class HyperVReader {
         return new HyperVReader().readVm(configuration);
     }
 
-    /** Subtype 1 is a generation 2 VM, which uses UEFI. A drive of type VFD is a floppy. */
+    /**
+     * The {@code subtype} value 1 denotes a generation 2 VM, which uses UEFI. A drive of type VFD
+     * is a floppy.
+     */
     private ForeignVm readVm(ConfigNode root) {
         builder.name(root.text("properties", "name"));
         var cpus = firstNonEmpty(root.text("settings", "processors", "count"), "1");

@@ -2,7 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.DescriptionValues.quote;
 
-/** Warning texts about devices and settings that are not imported, shared by all import formats. */
+/** Warnings about devices and settings that are not imported. All import formats use them. */
 final class ImportWarnings {
     static final String SNAPSHOTS =
             "Snapshots are not imported, only the current state of each disk.";

@@ -95,10 +95,7 @@ final class LibvirtDomainReader {
         }
     }
 
-    /**
-     * Returns the size of a unit. In libvirt, {@code KB} is 1000 bytes, while {@code K} and {@code
-     * KiB} are 1024.
-     */
+    /** In libvirt, {@code KB} is 1000 bytes, while {@code K} and {@code KiB} are 1024. */
     private static long bytesPerUnit(String text) {
         var unit = normalize(text);
         if (List.of("b", "byte", "bytes").contains(unit)) {

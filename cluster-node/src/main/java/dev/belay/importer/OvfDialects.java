@@ -81,7 +81,7 @@ final class OvfDialects {
     }
 
     /**
-     * Returns the NIC's model name. oVirt writes a number, while the other exporters write the
+     * Returns the NIC's model name. oVirt writes a number as the subtype; other exporters write the
      * name.
      */
     static String nicModel(String subtype) {

@@ -41,11 +41,10 @@ final class OvfReader {
     private final String defaultConfiguration;
 
     /**
-     * A hardware item, which up to two XML elements describe.
-     *
-     * @param specific the element that applies to the default configuration
-     * @param general the element that applies to all configurations; it supplies the fields that
-     *     {@code specific} omits
+     * A hardware item, described by one or two XML elements.
+     * @param specific the element for the default configuration
+     * @param general the element for all configurations; it supplies the fields that {@code
+     * specific} omits
      */
     private record Item(ConfigNode specific, ConfigNode general) {
         String field(String name) {
@@ -358,10 +357,7 @@ final class OvfReader {
                 : text;
     }
 
-    /**
-     * Returns the size of a unit. Exporters write {@code MegaBytes} or {@code MB} for MiB, and
-     * likewise for other units.
-     */
+    /** Exporters write {@code MegaBytes} or {@code MB} for MiB, and likewise for other units. */
     private static long bytesPerUnit(String text) {
         var unit = normalize(text).replace(" ", "");
         var exponentMatcher = EXPONENT_UNIT.matcher(unit);

@@ -28,8 +28,8 @@ final class ProxmoxReader {
     private static final Pattern KEY = Pattern.compile("([a-z][a-z0-9_.-]{0,60}):");
 
     /**
-     * The device kinds, in the order in which they are read. The disk buses come in the order in
-     * which Proxmox searches them for a boot disk.
+     * Devices are read in this order. For disk buses, it matches Proxmox's search order for a boot
+     * disk.
      */
     private static final List<String> DEVICE_KINDS =
             List.of("ide", "scsi", "virtio", "sata", "net", "hostpci", "usb", "serial", "virtiofs");

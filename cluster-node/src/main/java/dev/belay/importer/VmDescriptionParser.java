@@ -94,9 +94,8 @@ public final class VmDescriptionParser {
             return UTF_16BE;
         }
         var declaration = ENCODING_DECLARATION.matcher(prefix);
-        // Use UTF-8 unless the file declares a non-UTF encoding and has no UTF-8 byte order mark.
-        // Ignore a declaration of UTF-16: in a real UTF-16 file, the declaration would not have
-        // been readable as ASCII.
+        // A UTF-8 byte order mark overrides the declaration. A UTF-16 declaration is wrong, because
+        // it was readable as ASCII.
         if (prefix.startsWith("\u00ef\u00bb\u00bf")
                 || !declaration.find()
                 || DescriptionValues.normalize(declaration.group(1)).startsWith("utf")) {

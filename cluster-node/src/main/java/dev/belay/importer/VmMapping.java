@@ -94,9 +94,9 @@ public record VmMapping(
             }
             var guestOs = options.guestOs().or(vm::guestOs).orElseThrow();
             var mapping = new HardwareMapper(vm, name, guestOs, networkMapper).map();
-            // A VM waits for the VMs with a lower start order. If they do not all fit in the
-            // dependency list, omit the earliest VMs. An omitted VM is still awaited indirectly if
-            // a listed VM waits for it.
+            // Each VM depends on all VMs with a lower start order. If there are too many to list,
+            // drop the earliest. The VM still waits for those indirectly, as long as a listed VM
+            // depends on them.
             var earlierVms =
                     IntStream.range(0, i)
                             .filter(j -> vms.get(j).startOrder() < vm.startOrder())
@@ -142,7 +142,6 @@ public record VmMapping(
                                                 sourceName, String.valueOf(index + 1))));
     }
 
-    /** Returns the valid VM name that is closest to the given text. */
     public static Optional<VmName> closestValidName(String text) {
         return toVmName(slugify(text));
     }

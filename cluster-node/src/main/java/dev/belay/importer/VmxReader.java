@@ -18,7 +18,6 @@ import java.util.regex.Pattern;
 
 /** Reads a VMware .vmx file. */
 final class VmxReader {
-    /** Any of these settings identifies a file as a .vmx file. */
     private static final Pattern IDENTIFYING_SETTING =
             Pattern.compile(
                     "(?i)\\s*+(config\\.version|virtualhw\\.version|memsize|guestos|encryption\\.data)\\s*+=");

@@ -96,7 +96,6 @@ final class XvaReader {
                                 DescriptionValues.REMEDY_EXPORT_AGAIN));
     }
 
-    /** Looks up the referenced records and sorts them by a numeric field. */
     private List<ConfigNode> resolveSorted(ConfigNode references, String type, String sortField) {
         return references.children().stream()
                 .map(reference -> requireRecord(type, reference.text()))

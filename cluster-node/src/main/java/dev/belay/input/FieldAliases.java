@@ -16,8 +16,8 @@ import java.util.stream.Stream;
  */
 final class FieldAliases {
     /**
-     * For each section, maps an alias to Belay's field name. Aliases consist of lowercase letters
-     * only.
+     * For each section of a VM specification, maps an alias to Belay's field name. Aliases consist
+     * of lowercase letters only.
      */
     private static final Map<Section, Map<String, String>> ALIASES =
             Map.of(
@@ -82,8 +82,7 @@ final class FieldAliases {
     private static final long LIKELY_BYTES_THRESHOLD = KIB * KIB * KIB;
 
     /**
-     * A memory size this large is probably in KiB: it would be 512 GiB if read as MiB, but is only
-     * 512 MiB if read as KiB.
+     * A memory size this large is probably in KiB, because 512 MiB is more plausible than 512 GiB.
      */
     private static final long LIKELY_KIB_THRESHOLD = KIB * KIB / 2;
 
@@ -122,7 +121,6 @@ final class FieldAliases {
                 .map(field -> field.equals("path") && isCreatedByBelay(object) ? "image" : field);
     }
 
-    /** Returns an error message with advice on the unknown field; empty if there is no advice. */
     static Optional<String> errorWithAdvice(String alias, Set<String> knownFields) {
         return knownFields.stream()
                 .flatMap(field ->

@@ -180,7 +180,6 @@ public final class FieldReader {
         return has(field) ? Optional.of(flag(field, false)) : Optional.empty();
     }
 
-    /** Reads a flag written as true/false, yes/no or on/off. */
     public boolean flag(String field, boolean defaultValue) {
         return text(field, 100)
                 .map(text ->
@@ -329,8 +328,8 @@ public final class FieldReader {
                             .filter(knownFields::contains);
             if (intendedField.isPresent()) {
                 if (!has(intendedField.get())) {
-                    // The user meant a different field. Remove any error that reports the intended
-                    // field as missing, so that one mistake causes only one error.
+                    // Do not also report the intended field as missing: one mistake should cause
+                    // only one error.
                     errors.removeIf(error -> isMissingFieldError(error, intendedField.get()));
                 }
                 addError(
@@ -349,8 +348,8 @@ public final class FieldReader {
     }
 
     /**
-     * A disk needs an "image" or a "sizeMiB". If both are missing, the error names "sizeMiB", but
-     * it also applies to "image".
+     * Returns whether an error reports {@code field} as missing. A disk needs an "image" or a
+     * "sizeMiB". If both are missing, the error names only "sizeMiB" but counts for both.
      */
     private boolean isMissingFieldError(FieldError error, String field) {
         return error.field().equals(pathPrefix + field)

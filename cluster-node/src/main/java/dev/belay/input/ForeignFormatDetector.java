@@ -6,9 +6,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Detects two mistakes in input that should be a VM specification: the file is meant for another
- * product, or the specification is nested under an extra key. Without this check, the user would
- * see only a list of unknown fields.
+ * Detects two mistakes in a submitted VM specification: the file is meant for another product, or
+ * the specification is nested under an extra key. Without this check, the user would see only a
+ * list of unknown fields.
  */
 public final class ForeignFormatDetector {
     /** Product names, keyed by a combination of fields that is unique to the product. */

@@ -24,7 +24,8 @@ final class InvisibleCharacters {
                             .formatted(SPACE_RANGES, ALLOWED_WITHIN_NON_ASCII));
 
     /**
-     * Invisible characters are assumed to be intentional in quotes, and are harmless in comments.
+     * Invisible characters in quotes are assumed to be intentional, and those in comments are
+     * harmless.
      */
     private static final Pattern QUOTED_OR_COMMENT =
             Pattern.compile("(?m)\"[^\"\\n]*\"|'[^'\\n]*'|(?<![^\\s])#.*$");

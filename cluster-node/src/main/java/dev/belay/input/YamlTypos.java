@@ -96,8 +96,8 @@ final class YamlTypos {
     }
 
     /**
-     * Compares the last line's indentation with that of the enclosing blocks. The block with the
-     * closest indentation is assumed to be the intended block.
+     * Assumes that the last line was meant to belong to the enclosing block with the nearest
+     * indentation.
      */
     private static Optional<String> diagnoseIndentation(List<String> lines) {
         int lastIndent = indentOf(lines.getLast());

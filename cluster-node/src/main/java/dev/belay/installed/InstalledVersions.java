@@ -112,12 +112,11 @@ public final class InstalledVersions {
     }
 
     /**
-     * Deletes unused Belay versions and QEMU builds. A version is in use if a process runs from it.
-     * It is also in use if it has a {@link Link} and supports the cluster version.
+     * Deletes unused Belay versions and QEMU builds. A version is in use if a process runs from it,
+     * or if it has a {@link Link} and supports the cluster version.
      *
-     * <p>A directory is deleted only if two consecutive calls find it unused. This protects a
-     * version that is being installed, which briefly has no link and thus appears unused.
-     *
+     * <p>A directory is deleted only if two consecutive calls find it unused, because a version
+     * briefly has no link while it is being installed.
      * @param isQemuNeeded tests whether a VM may still need the named QEMU build
      * @return the names of the deleted directories
      */

@@ -26,8 +26,8 @@ public final class UnsupportedSettings {
     private UnsupportedSettings() {}
 
     /**
-     * Returns the keys in the configuration file that this version supports but the older version
-     * does not. The list is empty if the file cannot be parsed.
+     * Returns the keys in the configuration file that the running version supports but the version
+     * in {@code olderJarDir} does not. The list is empty if the file cannot be parsed.
      */
     public static List<String> find(Path configFile, Path olderJarDir) throws IOException {
         var olderDefaults = loadDefaults(olderJarDir);

@@ -126,10 +126,7 @@ public final class ProgressJob implements AutoCloseable {
         stream.send(update);
     }
 
-    /**
-     * Returns a reporter that does not throw on cancellation. A task that uses it must check {@link
-     * #isCanceled} itself.
-     */
+    /** Returns a reporter for a task that checks {@link #isCanceled} itself. */
     public ProgressStream nonThrowingReporter() {
         return stream;
     }

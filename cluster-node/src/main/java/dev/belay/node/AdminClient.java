@@ -49,7 +49,7 @@ record AdminClient(
 
     /**
      * Adding a node takes two requests: one registers its encryption key, and one adds it as a
-     * member. Both must finish within the client's timeout of 15 s.
+     * member. Both must finish before {@code belay join} times out after 15 s.
      */
     private static final Duration KEY_REGISTRATION_TIMEOUT = Duration.ofSeconds(3);
 

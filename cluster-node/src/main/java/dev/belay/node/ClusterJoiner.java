@@ -24,10 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Joins this node to the Pekko cluster. The node records its boot in the journal (the Raft log) and
- * looks for existing members. If it finds none, it asks the journal for permission to form a new
- * cluster ("founding"). Pekko would normally let the first seed node form the cluster instead. Each
- * newly formed cluster gets the next generation number.
+ * Joins this node to the Pekko cluster. The node registers by recording its boot in the journal
+ * (the Raft log), and looks for existing members. If it finds none, it asks the journal for
+ * permission to form ("found") a new cluster. This replaces Pekko's rule that the first seed node
+ * forms the cluster. Each new cluster gets the next generation number.
  */
 final class ClusterJoiner {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterJoiner.class);
@@ -35,9 +35,9 @@ final class ClusterJoiner {
     private static final Duration FOUNDING_TIMEOUT = Duration.ofSeconds(1);
 
     /**
-     * The time allowed for joining a newly formed cluster, in multiples of the discovery timeout.
-     * After this time, a node may form yet another cluster. The limit is generous, because forming
-     * another cluster forces the previous founder to restart.
+     * How long a node tries to join a new cluster before it may form another one, as a multiple of
+     * the discovery timeout. The limit is generous, because forming another cluster forces the
+     * previous founder to restart.
      */
     private static final int JOIN_TIMEOUT_FACTOR = 3;
 
@@ -202,8 +202,7 @@ final class ClusterJoiner {
 
     /**
      * Restarts the process once a majority has formed a newer cluster without this node. The old
-     * cluster no longer exists, so a graceful leave is impossible. The local VMs keep running, and
-     * the next process reattaches to them.
+     * cluster no longer exists, so a graceful leave is impossible. The local VMs keep running.
      */
     private void monitorMembership() throws InterruptedException {
         var detector = new ExclusionDetector();

@@ -87,8 +87,9 @@ record ClusterStatusReader(
     }
 
     /**
-     * The status "out-of-reach" means that the node is unreachable together with its lockstep
-     * peers, and "frozen" means that fencing is suspended.
+     * Describes a node. The status "out-of-reach" means that the node is unreachable and hosts only
+     * lockstep VMs whose other server is unreachable too. The status "frozen" means that fencing is
+     * suspended.
      */
     NodeInfo nodeInfo(Node node, Optional<ServerState> state) {
         boolean isReachable = isReachable(node);
@@ -192,9 +193,8 @@ record ClusterStatusReader(
         if (leaseTermsMismatch.isPresent()) {
             return leaseTermsMismatch;
         }
-        // A node without a lease renewer is a witness, which needs no admission. For a server, the
-        // model may still show an admission from before the last reboot. To detect that, compare
-        // the incarnation number, which changes after a reboot.
+        // A witness has no lease renewer and needs no admission. For a server, compare
+        // incarnations, because the model may show an admission from before the last reboot.
         boolean isAdmitted =
                 leaseRenewer.isEmpty()
                         || model.server(settings.nodeDirectory().self())

@@ -15,7 +15,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * Prevents a node's data directory from being used by a different node, a second process or an
- * incompatible Belay version.
+ * incompatible Belay release.
  */
 final class DataDirectory {
     private static final String OWNER_FILE = "node-name";
@@ -31,7 +31,8 @@ final class DataDirectory {
     private DataDirectory() {}
 
     /**
-     * Returns the cluster version recorded in this process's data directory, without disk access.
+     * Returns the cluster version that is recorded in the directory. The value is cached, so this
+     * method does not access the disk.
      */
     static int requiredClusterVersion() {
         return requiredClusterVersion;

@@ -47,16 +47,13 @@ import org.slf4j.LoggerFactory;
 final class GracefulShutdown {
     private static final Logger LOG = LoggerFactory.getLogger(GracefulShutdown.class);
 
-    /**
-     * The timeouts of all steps must add up to less than the time that systemd allows for stopping
-     * the node (see {@link SystemdStopTimeout}).
-     */
+    /** The timeouts of all shutdown steps together must fit within {@link SystemdStopTimeout}. */
     private static final Duration MIGRATION_TIMEOUT = Duration.ofSeconds(90);
 
     /**
-     * How often to check for running migrations once {@link #MIGRATION_TIMEOUT} has passed. The
-     * shutdown keeps waiting while a migration is running, but at most for the extra time that
-     * systemd allows (see {@link SystemdStopTimeout}). A stalled migration fails by itself.
+     * How often to check whether migrations are still running after {@link #MIGRATION_TIMEOUT}.
+     * Such migrations delay the shutdown for as long as {@link SystemdStopTimeout} allows. A
+     * stalled migration fails by itself.
      */
     private static final Duration MIGRATION_CHECK_INTERVAL = Duration.ofSeconds(30);
 
@@ -216,7 +213,7 @@ final class GracefulShutdown {
             flushDiskCopies();
         }
         // End maintenance mode now, so that the server can accept VMs as soon as it has rebooted.
-        // No VM is assigned to the server before the reboot, because the server is fenced.
+        // Until then it is fenced, so it receives no VMs.
         if (allVmsStopped
                 && Files.exists(maintenanceMarker)
                 && tryRequest(new ServerInput.EndMaintenance())) {

@@ -36,7 +36,6 @@ public final class LocalTunnel {
      */
     static Tunnel start(NodeSettings settings) {
         var lastResolvedAddress = new AtomicReference<>(settings.self().address());
-        // If the host name cannot be resolved, fall back to the last resolved address.
         Supplier<String> localAddress =
                 () ->
                         lastResolvedAddress.updateAndGet(previous ->
@@ -90,8 +89,8 @@ public final class LocalTunnel {
     }
 
     /**
-     * Returns the ports that the firewall rules cover. The setting {@code detour.port} is the port
-     * for uplink failover.
+     * Collects the port numbers that {@link TunnelFirewall} needs. {@code detour.port} carries
+     * guest traffic through another server after an uplink fails.
      */
     private static TunnelFirewall.Ports firewallPorts(
             NodeSettings settings, Supplier<String> localAddress) {

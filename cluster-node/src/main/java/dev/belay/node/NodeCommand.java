@@ -63,8 +63,8 @@ public final class NodeCommand implements Callable<Integer> {
             System.err.println("belay node: " + e.getMessage());
             return EXIT_FAILURE;
         } catch (RuntimeException | Error e) {
-            // Print the exception here. The JVM would not print it, because the Raft library
-            // replaces the uncaught exception handler.
+            // The JVM would not print this exception, because Ratis replaces the uncaught exception
+            // handler.
             System.err.println("belay node: Unexpected error during startup:");
             e.printStackTrace();
             return EXIT_FAILURE;

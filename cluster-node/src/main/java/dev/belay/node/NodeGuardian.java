@@ -179,9 +179,8 @@ final class NodeGuardian {
                                         nodeDirectory, extractor::shardInfo))
                         .withSettings(
                                 ClusterShardingSettings.create(context.getSystem())
-                                        // Pekko's remember-entities feature would also start the
-                                        // entities of stopped VMs. Belay uses VmEntityActivator
-                                        // instead, which skips stopped VMs.
+                                        // Remember-entities would also start the entities of
+                                        // stopped VMs, so VmEntityActivator is used instead.
                                         .withRememberEntities(false))
                         .withRole("voter"));
         sharding.init(
@@ -355,9 +354,8 @@ final class NodeGuardian {
     }
 
     /**
-     * Returns whether the cluster has admitted this server. A server proposes its own lease
-     * settings only until it is admitted. If admitted servers kept proposing, two servers with
-     * different settings would overwrite each other's values forever.
+     * A server proposes its own lease settings only until it is admitted. Otherwise two servers
+     * with different settings would overwrite each other's values forever.
      */
     private static boolean isAdmitted(ServerServices services) {
         return !services.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);

@@ -301,8 +301,8 @@ public final class RunningNode {
     }
 
     /**
-     * Finds and logs the problems on a background thread. The check runs QEMU, and must not delay
-     * startup or lease renewal.
+     * Runs in the background, because finding the problems starts QEMU and must not delay startup
+     * or lease renewal.
      */
     private static void logHypervisorProblemsAsync(ServerInspector inspector) {
         Thread.ofVirtual()
@@ -314,7 +314,6 @@ public final class RunningNode {
                                         LOG.warn("this server cannot run VMs: {}", problem)));
     }
 
-    /** Starts the services that only servers run, such as lease renewal. */
     private static ServerServices startServerServices(
             NodeSettings settings, LeaseAuthority leaseAuthority, Machine machine) {
         var hypervisor = machine.hypervisor();

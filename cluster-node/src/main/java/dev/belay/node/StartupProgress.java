@@ -9,8 +9,8 @@ import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 
 /**
- * Tracks whether a starting node has joined the cluster and caught up with the journal (the Raft
- * log). Until then, the node's view of the cluster may be outdated.
+ * Tracks whether a starting node has joined the cluster and caught up with the cluster log. Until
+ * then, the node's view of the cluster may be outdated.
  */
 final class StartupProgress implements AutoCloseable {
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(300);
@@ -64,7 +64,8 @@ final class StartupProgress implements AutoCloseable {
             try {
                 return latestOffsetReader.get().toCompletableFuture().get();
             } catch (ExecutionException _) {
-                // No need to log this: the readiness check reports problems with the journal.
+                // Retry silently, because the node's readiness check already reports problems with
+                // the cluster log.
                 Thread.sleep(RETRY_INTERVAL);
             }
         }

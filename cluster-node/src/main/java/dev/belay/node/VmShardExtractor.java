@@ -78,9 +78,9 @@ final class VmShardExtractor
     }
 
     /**
-     * Returns whether the VM will soon leave its current state. Only such brief states delay the
-     * relocation of a shared shard. If long-lasting states did too, a single VM could block the
-     * relocation indefinitely.
+     * Returns whether the VM is in a short-lived state. Only such states delay the relocation of a
+     * shared shard, so that one VM cannot block it indefinitely. In {@code GoingSolo}, a replica is
+     * switching to run without its peer.
      */
     private boolean isInBriefTransition(VmState state) {
         return switch (state) {

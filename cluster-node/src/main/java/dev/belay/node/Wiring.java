@@ -273,8 +273,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /**
-     * Sends a message that may be lost. A caller that needs delivery must repeat the message until
-     * it is acknowledged.
+     * Sends a message that may be lost. If delivery matters, repeat it until it is acknowledged.
      */
     void tellServerActor(ServerName server, ServerNode.Message message) {
         nodeDirectory.node(server).ifPresent(node -> serverActor(node).tell(message));
@@ -306,9 +305,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /**
-     * Returns the servers that can carry the network traffic of this server's VMs if the local
-     * uplink fails. Servers that host more secondaries of these VMs come first, because each VM
-     * would then migrate to its secondary's server.
+     * Returns the servers that can relay the traffic of this server's VMs if the local uplink
+     * fails. After such a failure, each VM migrates to its secondary's server, so servers with more
+     * of those secondaries come first.
      */
     List<ServerName> uplinkLenderCandidates() {
         var secondaryCounts =
@@ -331,7 +330,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
 
     /**
      * Returns the VMs that could fail over to this server. The same list instance is returned until
-     * the model changes.
+     * the {@code ClusterModel} changes.
      */
     List<FailoverCandidates.Candidate> failoverCandidates() {
         long changeCount = model.changeCount();

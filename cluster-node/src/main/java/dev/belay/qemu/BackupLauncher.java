@@ -28,7 +28,7 @@ import java.util.concurrent.atomic.AtomicReference;
  */
 final class BackupLauncher {
     /**
-     * The number is limited because an unresponsive backup target can block a backup's threads
+     * The limit is needed because an unresponsive backup target can block a backup's threads
      * forever.
      */
     private static final int MAX_CONCURRENT_BACKUPS = 8;
@@ -75,9 +75,8 @@ final class BackupLauncher {
     }
 
     /**
-     * Returns the job with its path resolved, if that path is in the default snapshot directory.
-     * The path is resolved against this server's disk directory, and the path's parent directory is
-     * created. Any other job is returned unchanged.
+     * If the job uses the default snapshot directory, resolves the job's relative path against this
+     * server's disk directory and creates the parent directory. Other jobs are returned unchanged.
      */
     private BackupJob withResolvedDirectory(BackupJob job) {
         var parameters = job.parameters();
@@ -186,7 +185,8 @@ final class BackupLauncher {
     }
 
     /**
-     * Takes the snapshot on the VM's work queue, so that no disk is added or removed meanwhile.
+     * Takes the backup's disk snapshot on the VM's work queue, so that no disk is added or removed
+     * meanwhile.
      *
      * <p>The queue does not protect against a failover. Once a replicated VM has lost its peer, the
      * VM's latest data may be written back to the disks at any time. A snapshot could then mix old

@@ -25,7 +25,7 @@ public final class Confinement {
      */
     public static final int MIN_CLUSTER_VERSION = 3;
 
-    /** Matches transient errors of the watchdog program. */
+    /** Matches transient errors of {@code belay-leash}, the watchdog. */
     private static final Pattern TRANSIENT_ERROR =
             Pattern.compile(
                     "(?m)^belay-leash: .*(temporarily unavailable|allocate memory|open files)");

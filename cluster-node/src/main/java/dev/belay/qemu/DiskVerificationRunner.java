@@ -39,7 +39,7 @@ final class DiskVerificationRunner {
     }
 
     /**
-     * Starts the verification. The primary runs the comparison, while the secondary only provides
+     * Starts the verification. The primary compares the copies, while the secondary only provides
      * checksums. Must be called on the VM's work queue.
      */
     DataChannel start(ReplicaId replicaId, boolean repair) throws IOException {
@@ -104,7 +104,7 @@ final class DiskVerificationRunner {
 
     /**
      * Returns the error message for the user. This method waits briefly to find out whether
-     * replication was interrupted, because the member's state shows an interruption only after a
+     * replication was interrupted, because {@link PairMember} shows an interruption only after a
      * delay.
      */
     private String describeFailure(PairMember member, Exception failure, ProgressJob job) {
@@ -153,9 +153,8 @@ final class DiskVerificationRunner {
     }
 
     /**
-     * Waits for a resync, and returns whether the copies are in sync again. A resync replaces the
-     * VM's {@link PairMember} object. This method detects the start of the resync by that
-     * replacement.
+     * Waits for a resync, and returns whether the copies are in sync again. The resync has started
+     * once the VM has a new {@link PairMember} object.
      */
     private boolean awaitResync(PairMember previousMember, ProgressJob job) {
         var waitingSince = TimeMark.now();

@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class GrantedLeases {
     /**
-     * Marks an invalidated lease. The entry is kept because {@link #endAllIncarnations} needs its
-     * key.
+     * Marks an invalidated lease. Its entry is kept so that {@link #endAllIncarnations} finds the
+     * incarnation.
      */
     private static final long NO_DEADLINE = 0;
 

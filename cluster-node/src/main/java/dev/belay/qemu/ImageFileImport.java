@@ -34,13 +34,15 @@ import org.slf4j.LoggerFactory;
 final class ImageFileImport {
     private static final Logger log = LoggerFactory.getLogger(ImageFileImport.class);
 
-    /** The conversion's share of the reported progress. The remainder is for the checksum. */
+    /**
+     * The share of the reported progress for converting the file to qcow2. The remainder is for
+     * computing the checksum.
+     */
     private static final int CONVERSION_PERCENT = 80;
 
     /**
-     * The longest time that the response to the client waits for the calculation of the required
-     * space. After this time, the import is reported as started. A lack of space then fails the job
-     * instead of the request.
+     * If calculating the required space takes longer than this, the import is reported as started
+     * anyway. A lack of space then fails the job instead of the request.
      */
     private static final Duration MAX_RESPONSE_DELAY = Duration.ofSeconds(10);
 

@@ -67,8 +67,8 @@ final class LocalImageStore implements ImageJobs {
     private static final String PREVIOUS_CLUSTER_DIRECTORY = "before-this-cluster";
 
     /**
-     * How long an import waits for its client to start reading progress reports. A client starts
-     * immediately, unless its request has already timed out.
+     * How long an import waits for its client to start reading progress reports. A client does so
+     * at once, unless its request has timed out.
      */
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
@@ -84,7 +84,6 @@ final class LocalImageStore implements ImageJobs {
      */
     private final Set<Path> activePartialFiles = ConcurrentHashMap.newKeySet();
 
-    /** When each file was first found to be unused. */
     private final Map<Path, TimeMark> unusedSince = new ConcurrentHashMap<>();
 
     /**

@@ -140,10 +140,7 @@ final class LockstepSelfTest {
         return hasPassed(settings.pairs().selfTestResultsDir());
     }
 
-    /**
-     * Returns whether the marker exists. If no marker directory is configured, the test is skipped
-     * and counts as passed.
-     */
+    /** Without a marker directory, the test is skipped and counts as passed. */
     private boolean hasPassed(Optional<Path> markerDirectory) {
         return markerDirectory.isEmpty() || Files.exists(markerFile(markerDirectory.get()));
     }

@@ -98,9 +98,9 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             nodeSettings.timeout(),
                             PairSettings.SELF_TEST,
                             nodeSettings.confinement());
-            // The trial's cleanup finds its taps by a short hash of the trial's server name. If the
-            // node's real name had the same hash, the cleanup would delete the taps of real VMs.
-            // Try names until the hashes differ.
+            // Cleanup finds tap devices by a short hash of the server name. Try names until the
+            // trial's hash differs from the node's. Otherwise, cleanup would delete the tap devices
+            // of real VMs.
             if (!TapNames.of(settings).equals(TapNames.of(nodeSettings))) {
                 return settings;
             }

@@ -210,9 +210,9 @@ final class PairRegistry {
     }
 
     /**
-     * Extends the watchdog deadlines of all members in parallel, so that the watchdogs do not pause
-     * the VMs during a node restart. A member that hangs or fails is logged and skipped. This
-     * method blocks for at most one second.
+     * Extends the watchdog deadlines of all paired replicas in parallel, so that the watchdogs do
+     * not pause the VMs during a node restart. A replica that hangs or fails is logged and skipped.
+     * This method blocks for at most one second.
      */
     void keepAliveForRestart(Incarnation incarnation, Duration extension) {
         var threads =
@@ -262,7 +262,6 @@ final class PairRegistry {
         members.clear();
     }
 
-    /** Dissolves the pair, after which the replica runs alone. */
     void dissolve(PairMember member) throws IOException {
         member.becomeStandalone();
         members.remove(member.replica().replicaId(), member);

@@ -204,8 +204,8 @@ final class PairSyncManager {
         if (existingMember != null
                 && existingMember.state().stage() == PairState.Stage.MOVED
                 && !existingMember.qmp().runState().equals("postmigrate")) {
-            // The saved stage says that the guest has migrated, but the stage is stale. The guest
-            // was resumed on this server, and the node crashed before it could update the stage.
+            // The saved stage is stale: the guest resumed on this server, and the node crashed
+            // before recording that.
             rollBack(existingMember);
             throw new HypervisorException(sync.primary + " has resumed on this server.", true);
         }
@@ -246,8 +246,8 @@ final class PairSyncManager {
                     member.peerLossHandler().throwIfSyncFailed();
                 };
         try {
-            // Save the TPM state before the disks are copied. Saving attaches a writer to the TPM's
-            // disk, and a running copy job would not notice a new writer.
+            // Save the TPM state before the disks are copied. Saving opens the TPM's disk for
+            // writing, and a copy job that is already running would not notice this new writer.
             replica.tpmSaver().forceSave();
             if (address.isMirror()) {
                 var timings =
@@ -358,10 +358,6 @@ final class PairSyncManager {
         retire(member.state().peer());
     }
 
-    /**
-     * Calls {@link #rollBack} unless the member has already been removed or replaced by a newer
-     * sync.
-     */
     void rollBackIfCurrent(PairMember member) throws IOException {
         if (pairs.find(member.replica().replicaId()).orElse(null) == member) {
             rollBack(member);

@@ -42,9 +42,8 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /**
      * Creates a hypervisor for a cluster member.
-     *
-     * @param clusterVersion supplies the feature level that is in effect for the whole cluster.
-     *     This node cannot be downgraded below that level.
+     * @param clusterVersion supplies the version in effect for the whole cluster. This node cannot
+     * be downgraded below that version.
      */
     public QemuHypervisor(
             QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {

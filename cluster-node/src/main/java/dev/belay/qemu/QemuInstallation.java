@@ -92,8 +92,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * Returns the settings for QEMU's command line. Emulation, if allowed, replaces a broken KVM.
-     * The sandbox is disabled if QEMU was built without it.
+     * Returns the settings for QEMU's command line. If KVM does not work and emulation is allowed,
+     * they select emulation. The sandbox is disabled if QEMU was built without it.
      */
     QemuSettings effectiveSettings() {
         var usableSettings = acceleratorSelector.effectiveSettings(currentBuild());
@@ -105,8 +105,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * Returns whether QEMU was built with its seccomp sandbox. Even without that sandbox, a
-     * confined QEMU runs under a seccomp filter that its parent, the watchdog process, applies.
+     * Returns whether QEMU supports {@code -sandbox}. Even without that option, a confined QEMU
+     * gets a seccomp filter from its parent process, the watchdog.
      */
     private boolean isBuiltWithSandbox() {
         var result =
@@ -191,11 +191,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * A prerequisite for running VMs that this server does not meet.
-     *
-     * @param component the affected component, in one word
-     * @param problem a sentence that describes the problem
-     * @param remedy a sentence that describes the fix
+     * An unmet prerequisite for running VMs. The component is one word; the problem and the remedy
+     * are full sentences.
      */
     public record MissingPrerequisite(String component, String problem, String remedy) {
         private String message() {
@@ -393,8 +390,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * Returns the machine type for the given firmware. UEFI has only been tested on the q35
-     * chipset, so a UEFI VM gets the q35 equivalent of the configured type.
+     * Returns the machine type to use with the given firmware. UEFI has only been tested on the q35
+     * chipset, so a UEFI VM gets the q35 equivalent of {@code configuredType}.
      */
     public static String machineTypeForFirmware(String configuredType, Firmware firmware) {
         return switch (firmware) {

@@ -40,8 +40,8 @@ import java.util.stream.Stream;
  * secondary. A live migration upgrades the VM to the newest common build, if the versions are
  * compatible.
  *
- * <p>If the configured QEMU is not from Belay's packages, it has no build name and is used for
- * every VM.
+ * <p>The "configured QEMU" is the binary that the node's settings select. If that binary is not
+ * from Belay's packages, it has no build name and is used for every VM.
  */
 final class QemuInstallations implements QemuBuilds {
     private static final String DIRECTORY_PREFIX = "qemu-";
@@ -132,10 +132,6 @@ final class QemuInstallations implements QemuBuilds {
                 : peerBuilds.machineType(replica);
     }
 
-    /**
-     * Returns the primary's build, or else another build of the same QEMU version. Throws if
-     * neither is available.
-     */
     private QemuInstallation requireSameBuildOrVersion(
             ReplicaId primary, Optional<String> primaryBuild) {
         var localQemu = primaryBuild.isEmpty() ? Optional.of(forNewVm()) : find(primaryBuild.get());
@@ -164,7 +160,6 @@ final class QemuInstallations implements QemuBuilds {
                 remoteMachineType(secondary).orElseGet(() -> localQemu.machineType(firmware)));
     }
 
-    /** The QEMU version and versioned machine type of a replica on another server. */
     record PeerQemu(String version, String machine) {}
 
     private static String versionOf(String build) {
@@ -253,9 +248,8 @@ final class QemuInstallations implements QemuBuilds {
     }
 
     /**
-     * Returns the argument that follows an option on the watchdog's command line. The watchdog
-     * launches QEMU, so its command line includes QEMU's. Returns empty for a mirror, which has no
-     * QEMU.
+     * Returns the argument that follows an option on the command line of the watchdog, which
+     * launches QEMU and so has all its arguments. Returns empty for a mirror, which has no QEMU.
      */
     private static Optional<String> argumentAfter(String option, Replica replica) {
         return replica.manifest()

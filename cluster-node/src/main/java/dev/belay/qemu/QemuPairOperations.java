@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Implements {@link PairOperations} for QEMU. A pair consists of two replicas (processes) of one VM
  * on different servers, and is used for lockstep, disk mirroring or live migration. When a pair
- * splits, the winner goes solo: it continues alone.
+ * splits, one replica (the winner) "goes solo": it continues without the other (the loser).
  *
  * <p>Lockstep replicas vouch for each other: each confirms that the pair is intact, which lets its
  * peer keep running without a lease.
@@ -198,8 +198,8 @@ final class QemuPairOperations implements PairOperations {
                     .replicationObstacle()
                     .or(replica.libvirt()::externalChangeWarning)
                     .ifPresent(reason -> {
-                        // The running guest differs from its specification. A secondary built from
-                        // that specification would not match the running guest.
+                        // The running guest differs from its specification, so a secondary built
+                        // from the specification would not match it.
                         throw new HypervisorException(reason, false);
                     });
             if (replica.spec().adopted().isEmpty()) {
@@ -311,9 +311,8 @@ final class QemuPairOperations implements PairOperations {
     }
 
     /**
-     * Returns whether the replica's packet filter is in the wrong mode for the protection level.
-     * Returns false for a lockstep replica. At every level, a lockstep replica's filter passes only
-     * the traffic that QEMU can compare between the two replicas.
+     * Returns false for a lockstep replica: at every protection level, its filter passes only the
+     * traffic that QEMU can compare between the two replicas.
      */
     private boolean needsFilterUpdate(ReplicaId replicaId, boolean passOnlyComparedTraffic) {
         return context.replicas()

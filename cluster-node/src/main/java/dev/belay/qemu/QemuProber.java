@@ -48,12 +48,6 @@ final class QemuProber {
     /** Older Belay versions cannot parse a CPU description that includes flags. */
     private static final int CPU_FLAGS_MIN_CLUSTER_VERSION = 4;
 
-    /**
-     * The outcome of a successful probe.
-     *
-     * @param lockstepProblem supplies the reason why lockstep is currently unavailable, or empty if
-     *     it is available
-     */
     private record ProbeResult(
             QemuInstallation.Platform platform,
             String version,
@@ -187,9 +181,9 @@ final class QemuProber {
     }
 
     /**
-     * Returns why this particular VM cannot use lockstep on this server. Reasons that apply to all
-     * VMs are reported by {@link #currentInfo} instead. The first UEFI VM triggers an additional
-     * self-test. This method blocks briefly.
+     * Returns why this particular VM cannot run in lockstep. Problems that affect all VMs are
+     * reported by {@link #currentInfo} instead. The first UEFI VM triggers an additional self-test.
+     * This method blocks briefly.
      */
     Optional<String> vmSpecificLockstepProblem(VmSpec spec) {
         if (spec.firmware() != Firmware.UEFI) {
@@ -279,10 +273,6 @@ final class QemuProber {
                 });
     }
 
-    /**
-     * Describes how the machine type or CPU on a running QEMU's command line differs from the given
-     * values, or returns empty if they match.
-     */
     static Optional<String> describeMachineOrCpuMismatch(
             List<String> commandLine, String machineOption, String cpuOption) {
         var runningMachine = optionValue(commandLine, "-machine");

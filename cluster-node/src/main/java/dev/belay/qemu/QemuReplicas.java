@@ -213,9 +213,9 @@ final class QemuReplicas implements Replicas {
     }
 
     /**
-     * Applies a lease grant: until the deadline, the watchdogs let the replicas run and the packet
-     * filter passes their output. The grant covers only replicas that were started in the given
-     * incarnation (generation) of this server.
+     * Applies a lease grant: until the deadline, each replica's watchdog lets it run and the
+     * server's packet filter passes its network output. The grant covers only replicas that were
+     * started in the given incarnation (generation) of this server.
      */
     @Override
     public void extendDeadline(Incarnation incarnation, long deadline) {

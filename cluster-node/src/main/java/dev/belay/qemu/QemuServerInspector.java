@@ -87,8 +87,8 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     /**
-     * Returns the result of the installation check. The first call starts the check and blocks
-     * until it is done.
+     * Returns the problems found by checking this server's QEMU installation. The first call starts
+     * the check and blocks until it is done.
      *
      * <p>The check is slow, because it launches QEMU several times. Running it at startup would
      * delay reattaching to the running VMs, and their lease could expire in the meantime.
@@ -96,8 +96,8 @@ final class QemuServerInspector implements ServerInspector {
     @Override
     public List<String> installationProblems() {
         if (installationCheckStarted.compareAndSet(false, true)) {
-            // Test now whether QEMU can run with reduced privileges, so that the first failover
-            // does not have to wait for that test.
+            // Test now whether QEMU can run with reduced privileges, so that the first failover is
+            // not delayed.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
             VmWorkQueue.runInBackground(
                             "check the installation", context.configuredInstallation()::prerequisiteMessages)
@@ -188,11 +188,11 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     /**
-     * Returns the error from the trial start, a test of whether an adopted libvirt VM can run here.
-     * A trial that passed yields a message only if the VM's definition was edited outside Belay.
+     * Returns why a libvirt VM that Belay protects failed its trial start on this server. If the
+     * trial passed, returns any warning that the VM's definition was edited outside Belay.
      *
-     * <p>This method waits briefly for a pending trial. Otherwise the result would go unreported
-     * until the next eligibility check, which is much later.
+     * <p>Waits briefly for a pending trial, because the next chance to report its result is much
+     * later.
      */
     private Optional<String> trialStartProblem(AdoptedDomain domain) {
         Await.until(

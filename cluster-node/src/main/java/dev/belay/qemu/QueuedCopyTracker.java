@@ -32,8 +32,8 @@ final class QueuedCopyTracker implements CopyMonitor {
     }
 
     /**
-     * Prepares the VM's disks. Copy operations wait in the queue only on the VM's first start. Any
-     * later start could be a failover, which must not be delayed.
+     * Prepares the VM's disks. Copy operations wait in the {@code BulkQueue} only on the VM's first
+     * start. Any later start could be a failover, which must not be delayed.
      */
     void prepareDisks(DiskFiles disks, Epoch epoch, DiskHistory history) throws IOException {
         mayBeQueued = !history.hasVmRun();

@@ -59,7 +59,7 @@ final class ReplicaLauncher {
         T run(StartAttempt attempt) throws IOException;
     }
 
-    /** The startup sequence for one kind of replica. */
+    /** The steps of a {@code ReplicaStartSequence} that one kind of replica needs. */
     interface StartSteps {
         void run(ReplicaStartSequence sequence) throws IOException;
     }

@@ -61,8 +61,8 @@ record ReplicaProcesses(
     }
 
     /**
-     * Launches a process and records it in the manifest. Meanwhile the process is marked as
-     * starting, so that its watchdog receives lease renewals even during a slow launch.
+     * Launches a process and records it in the replica's {@link Manifest}. Meanwhile the process is
+     * marked as starting, so that its watchdog receives lease renewals even during a slow launch.
      */
     private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch)
             throws IOException {

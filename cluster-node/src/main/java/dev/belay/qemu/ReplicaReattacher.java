@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Recovers the replicas (VM processes) that an earlier node process left in the run directory. It
- * reattaches to running replicas and cleans up after exited ones. A replica may be a member of a
- * pair, which mirrors, migrates or runs the VM in lockstep between two servers.
+ * reattaches to running replicas and cleans up after exited ones. A replica may be paired with one
+ * on another server, for disk mirroring, migration or lockstep.
  *
  * <p>Each replica has a watchdog that pauses it when the server's lease expires, so lease renewals
  * must keep reaching the watchdogs during recovery.
@@ -235,8 +235,8 @@ final class ReplicaReattacher {
     }
 
     /**
-     * Completes a guest's switch to its mirror's disks, in case the earlier node process died
-     * before it resumed the guest.
+     * Resumes a guest that uses its mirror's disks in place of its local disks. The earlier node
+     * process may have died while switching the guest to those disks.
      */
     private void resumeOnMirrorDisks(PairMember member) {
         try {
@@ -250,7 +250,10 @@ final class ReplicaReattacher {
         }
     }
 
-    /** Rolls back a sync (stage RAISING) that the node restart interrupted. */
+    /**
+     * Rolls back a sync that a node restart interrupted. {@code Stage.RAISING} marks a sync in
+     * progress.
+     */
     private void rollBackInterruptedSync(PairMember member) {
         try {
             context.workQueue()

@@ -76,7 +76,6 @@ final class ReplicaStartSequence {
     /** Supplies the latest lease deadline. Throws if the lease has expired. */
     private final LongSupplier leaseDeadline;
 
-    /** Throws if the start has been aborted. */
     private final Runnable throwIfAborted;
 
     private final DiskFiles diskFiles;
@@ -154,7 +153,8 @@ final class ReplicaStartSequence {
     private void runWithRollback(Await.Step steps) throws IOException {
         try {
             Files.createDirectories(replica.files().dir());
-            // Write the manifest first, so that crash recovery can find anything created below.
+            // First write the manifest, which lists the replica's processes and resources, so that
+            // crash recovery can find anything created below.
             replica.saveManifest(replica.manifest());
             StuckQemu.requireExited(replica.files());
             confined = confinement.shouldConfine();
@@ -394,8 +394,8 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Exports a flush counter and disk checksums, so that the primary can copy only the blocks that
-     * differ.
+     * Exports a {@link FlushCounter} and disk checksums, so that the primary can copy only the
+     * blocks that differ.
      */
     private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose) throws IOException {
         FlushCounter.export(settings, replica, exporterQmp, clusterVersion);

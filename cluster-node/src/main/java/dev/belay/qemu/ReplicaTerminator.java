@@ -40,8 +40,7 @@ final class ReplicaTerminator {
 
     /**
      * Terminates the VM's replicas up to and including the given epoch. This method blocks, and
-     * also waits for any task that holds the VM's lock.
-     *
+     * waits for earlier tasks on the VM's work queue.
      * @return a message if a guest ignored the shutdown request and had to be killed
      */
     Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
@@ -155,7 +154,7 @@ final class ReplicaTerminator {
         }
     }
 
-    /** Removes stale VM files. A failure is only logged, because the files are harmless. */
+    /** A failure is only logged, because stale files are harmless. */
     private void removeStaleFiles() {
         try {
             removeEphemeralDiskOverlays();

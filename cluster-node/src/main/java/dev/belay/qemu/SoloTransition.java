@@ -99,8 +99,8 @@ final class SoloTransition {
     }
 
     /**
-     * Throws if the member is only a disk mirror, or is a lockstep secondary that never reached
-     * lockstep. This method does not check a migration target.
+     * Throws if the replica is only a disk mirror, or is a lockstep secondary that never reached
+     * lockstep. A migration target always passes this check.
      */
     private static void requireCanTakeOver(PairMember member) {
         if (member.state().secondaryAddress().isMirror()) {

@@ -43,7 +43,10 @@ public final class SpecCheck {
     private static final Pattern DISK_NAME = Pattern.compile("[A-Za-z0-9-]{1,40}");
     private static final int GUEST_MTU = 1500;
 
-    /** Socket paths contain the epoch, so their length is checked with a large epoch. */
+    /**
+     * Socket paths contain the VM's epoch (instance number), so their length is checked with a
+     * large epoch.
+     */
     private static final Epoch WORST_CASE_EPOCH = new Epoch(1_000_000);
 
     private final QemuSettings settings;
@@ -229,8 +232,8 @@ public final class SpecCheck {
      * Returns the problems and warnings for a VM that is about to be created or changed. This
      * method blocks.
      *
-     * <p>It runs more checks than {@link #problems}. That method omits them so that they never keep
-     * an existing VM from restarting.
+     * <p>It runs stricter checks than {@link #problems}. Those checks are separate because they
+     * must never keep an existing VM from restarting.
      */
     EligibilityReport checkNewOrChanged(VmSpec spec) {
         var problems = new ArrayList<>(problems(spec));
@@ -273,8 +276,8 @@ public final class SpecCheck {
         }
         var disk = withDetectedFormat(BootOrder.firstAttachedDisk(spec).orElseThrow());
         var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
-        // While an ISO is inserted, a mismatch between disk and firmware is not fatal. The user may
-        // be about to install another operating system.
+        // A mismatch is not fatal while an ISO is inserted, because the user may be about to
+        // install another operating system.
         boolean isMismatchFatal =
                 layout == BootLayout.UEFI_ONLY
                         && spec.cdroms().stream().allMatch(drive -> drive.image().isEmpty());

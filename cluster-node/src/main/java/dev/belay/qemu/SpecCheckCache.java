@@ -17,17 +17,17 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * Caches the problems that prevent a VM from running on this server. Callers poll every few
+ * Caches the result of checking whether a VM can run on this server. Callers poll every few
  * seconds, and the check is slow because it runs an external program.
  *
- * <p>The check is repeated when the entry expires or the VM's specification changes. It is also
- * repeated when one of the VM's files or network bridges appears, disappears or is replaced. Writes
- * to a disk do not invalidate an entry.
+ * <p>The check is repeated when its cache entry expires or the VM's specification changes. It is
+ * also repeated when one of the VM's files or network bridges appears, disappears or is replaced.
+ * Writes to a disk do not invalidate an entry.
  */
 final class SpecCheckCache {
     /**
-     * Even a successful result expires, because a problem can arise without any file or bridge
-     * being replaced.
+     * Successful checks expire too, because a problem can arise without any file or bridge being
+     * replaced.
      */
     private static final Duration SUCCESS_TTL = Duration.ofMinutes(5);
 

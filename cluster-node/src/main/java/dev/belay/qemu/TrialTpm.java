@@ -29,12 +29,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Checks that an adopted VM's TPM emulator (swtpm) works on this server. An adopted VM is defined
- * in libvirt and managed by Belay. The check runs the emulator without the VM, but with the same
- * reduced privileges as in production. All methods block.
+ * Runs the TPM emulator (swtpm) of a libvirt VM without the VM, to check that the emulator works on
+ * this server. It has the same reduced privileges as in production. All methods block.
  */
 public final class TrialTpm implements Closeable {
-    /** The watchdog terminates the emulator after this time, even if the node has exited. */
+    /** A watchdog process terminates the emulator after this time, even if the node has exited. */
     private static final Duration LIFETIME = Duration.ofMinutes(4);
 
     private static final int SWTPM_CMD_INIT = 2;

@@ -15,11 +15,7 @@ import java.util.HexFormat;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
-/**
- * The size and checksum of an image file that has been written durably.
- *
- * @param sha256 the file's SHA-256, in hexadecimal
- */
+/** The size and hexadecimal checksum of an image file that has been written durably. */
 record WrittenImage(long bytes, String sha256) {
     private static final int BLOCK_BYTES = 64 * 1024;
 

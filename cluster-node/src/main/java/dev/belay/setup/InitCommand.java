@@ -106,8 +106,8 @@ public final class InitCommand implements Callable<Integer> {
     }
 
     /**
-     * Decides whether to encrypt cluster traffic. By default, traffic is encrypted only if the
-     * kernel supports WireGuard. Userspace WireGuard would take too much CPU time from the VMs.
+     * By default, encrypts only with kernel WireGuard, because userspace WireGuard would take too
+     * much CPU time from the VMs.
      */
     private boolean shouldEncrypt(String address) {
         if (requireEncryption && disableEncryption) {

@@ -29,9 +29,9 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /**
- * Implements {@code belay join}, which adds this machine to an existing cluster. It sends the
- * request to one of the cluster's nodes, called the seed node, and configures the WireGuard tunnel
- * from the response.
+ * Implements {@code belay join}, which adds this machine to an existing cluster. It sends a join
+ * request to one of the cluster's nodes (the seed node), and configures the WireGuard tunnel from
+ * the response.
  */
 @Command(
         name = "join",

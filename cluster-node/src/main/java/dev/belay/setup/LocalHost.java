@@ -47,7 +47,7 @@ final class LocalHost {
         void run() throws IOException, InterruptedException;
     }
 
-    /** Runs the action, prints the message of any expected failure, and returns the exit code. */
+    /** Runs the action and returns the exit code. */
     static int runAndReportErrors(PrintWriter err, Action action) throws InterruptedException {
         try {
             action.run();
@@ -192,8 +192,9 @@ final class LocalHost {
     }
 
     /**
-     * Starts the node through systemd, provided that the unit exists and the default configuration
-     * file is used. Returns empty if the node was started, and otherwise instructions for the user.
+     * Starts the node through systemd, provided that the belay-node service is installed and the
+     * default configuration file is used. Returns empty if the node was started, and otherwise
+     * instructions for the user.
      */
     static Optional<String> startNode(Path configFile) throws InterruptedException {
         if (System.getenv("BELAY_CONTAINER") != null) {
@@ -222,8 +223,8 @@ final class LocalHost {
     }
 
     /**
-     * If the API listens only on loopback, other machines reach the console through a separate
-     * HTTPS listener.
+     * Returns a message with the web console's URL. If the API listens only on loopback, other
+     * machines reach the console through a separate HTTPS listener.
      */
     static String webConsoleHint(Path configFile, String address) {
         boolean isPlainHttp =

@@ -20,7 +20,7 @@ import java.util.Optional;
 final class TunnelSetup {
     private TunnelSetup() {}
 
-    /** Returns whether the address is usable for the tunnel, which supports only IPv4. */
+    /** The tunnel supports only IPv4. */
     static boolean resolvesToIpv4(String address) {
         return LocalTunnel.resolveHost(address).filter(ip -> !ip.contains(":")).isPresent();
     }

@@ -89,9 +89,8 @@ final class InternalDisks {
     }
 
     /**
-     * Returns whether a declared disk can serve as the internal disk. The declared disk must not
-     * exceed the internal disk's size. UEFI expects its variables at a fixed address and would not
-     * find them in a larger flash device.
+     * The size is limited because UEFI expects its variables at a fixed address, and would not find
+     * them in a larger flash device.
      */
     private static boolean canServeAsInternalDisk(DiskSpec disk, DiskSpec internalDisk) {
         return disk.name().equals(internalDisk.name())

@@ -27,8 +27,8 @@ import java.util.Set;
  */
 public final class SpecFields {
     /**
-     * Boolean fields that are omitted when false. Belay 0.2.0 rejects these fields, but can then
-     * still read a specification that does not use them.
+     * Belay 0.2.0 rejects these fields. They are omitted when false, so that 0.2.0 can read any
+     * specification that does not enable them.
      */
     public static final List<String> FLAGS_OMITTED_WHEN_FALSE =
             List.of("secureBoot2023", "fastPath", "preallocate", "vhost");

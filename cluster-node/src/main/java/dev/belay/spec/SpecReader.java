@@ -166,7 +166,7 @@ public final class SpecReader {
                         cloudInit.map(CloudInitSection::network).orElse(CloudNetwork.NONE));
     }
 
-    /** Checks the combined count of CD drives and SATA disks, which share one controller. */
+    /** CD drives and SATA disks share one controller. */
     private void checkSataPorts(List<DiskSpec> disks, List<CdromSpec> cdroms) {
         long sataDiskCount = disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count();
         if (sataDiskCount + cdroms.size() > MAX_SATA_DEVICES) {
@@ -287,10 +287,6 @@ public final class SpecReader {
         return vmFields.object(element).map(this::readDisk);
     }
 
-    /**
-     * Reads a device's name. If the name is invalid, the error suggests a valid name, which may
-     * start with {@code suggestedPrefix}.
-     */
     private static String readDeviceName(FieldReader device, String suggestedPrefix) {
         var expected = "1 to 31 letters, digits or '-', starting with a letter";
         var name = device.required("name", device.text("name", 200), expected);
@@ -498,8 +494,8 @@ public final class SpecReader {
             Function<String, T> constructor,
             String suggestion) {
         if (text.isEmpty() && !field.contains("[")) {
-            // An empty field needs no error here, because the caller has already reported it. An
-            // empty list element, such as only[0], is reported below.
+            // The caller has already reported the empty field. An empty list element such as
+            // only[0] is reported below instead.
             return Optional.empty();
         }
         try {

@@ -91,7 +91,6 @@ final class UserData {
                                 .filter(_ -> entries.containsKey("network")));
     }
 
-    /** Returns why a network configuration cannot work, or empty if it looks valid. */
     static Optional<String> findNetworkConfigProblem(String text) {
         return findYamlProblem(
                 text,
@@ -113,8 +112,8 @@ final class UserData {
     }
 
     /**
-     * Returns the YAML syntax error, if any, or else the result of applying {@code findEntryProblem} to the
-     * top-level entries. Does not construct objects or expand aliases.
+     * Parses the text without constructing objects or expanding aliases, and checks its top-level
+     * entries.
      */
     private static Optional<String> findYamlProblem(
             String text, Function<Map<String, Node>, Optional<String>> findEntryProblem) {

@@ -58,10 +58,7 @@ public final class ClientTls {
         return pinnedOrTrustingAll(Optional.of(fingerprint));
     }
 
-    /**
-     * Returns a context that trusts only the certificate with this fingerprint. Without a
-     * fingerprint, the context trusts any certificate.
-     */
+    /** Works like {@link #pinnedTo}, but trusts any certificate if no fingerprint is given. */
     public static SSLContext pinnedOrTrustingAll(Optional<Fingerprint> fingerprint) {
         return createContext(new PinningTrustManager(fingerprint));
     }

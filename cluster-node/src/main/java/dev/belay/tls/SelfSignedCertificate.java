@@ -56,15 +56,12 @@ public final class SelfSignedCertificate {
     private static final String ALIAS = "endpoint";
     private static final Duration LIFETIME = Duration.ofDays(3650);
 
-    /**
-     * How far in the past the validity starts, to allow for clock skew between a new server and its
-     * clients.
-     */
+    /** Allows for clock skew between a new server and its clients. */
     private static final Duration BACKDATING = Duration.ofDays(30);
 
     /**
      * The certificate is renewed if it expires within this time. Renewal happens only at startup,
-     * so the margin allows for a node that runs for a year without a restart.
+     * so this margin lets a node run for a year without a restart.
      */
     private static final Duration RENEWAL_MARGIN = Duration.ofDays(400);
 

@@ -113,10 +113,7 @@ public final class ServerCertificate {
         }
     }
 
-    /**
-     * Returns whether the keys match. With mismatched keys, every handshake would fail with an
-     * obscure error.
-     */
+    /** With mismatched keys, every handshake would fail with an obscure error. */
     private static boolean isMatchingPair(PrivateKey privateKey, PublicKey publicKey)
             throws GeneralSecurityException {
         var signature =

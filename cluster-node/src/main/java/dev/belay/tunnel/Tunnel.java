@@ -32,16 +32,13 @@ public final class Tunnel {
     private static final Logger LOG = LoggerFactory.getLogger(Tunnel.class);
 
     /**
-     * A peer's session is reset if the peer sends nothing for this many polls. The interval is
-     * longer than any stall that a VM survives. After a shorter stall, the peer resumes with its
-     * existing session keys.
+     * A peer's session is reset if the peer sends nothing for this many polls. This time exceeds
+     * the longest server stall that a VM can survive. After a shorter stall, the peer resumes with
+     * its existing session keys.
      */
     private static final int POLLS_PER_SILENCE_CHECK = 5;
 
-    /**
-     * Gives the peers time to read this node's next key from the journal. After the rotation, a
-     * peer drops this node's traffic until that peer has read the key.
-     */
+    /** Gives the peers time to read this node's next key from the journal. */
     private static final int POLLS_BEFORE_KEY_ROTATION = 10;
 
     /**
@@ -76,9 +73,7 @@ public final class Tunnel {
             return directory.resolve("key");
         }
 
-        /**
-         * Returns the file that holds a new key until the other nodes have received its public key.
-         */
+        /** Returns the file that holds the new private key during a rotation. */
         Path nextKeyFile() {
             return directory.resolve("key.next");
         }
@@ -169,8 +164,8 @@ public final class Tunnel {
     }
 
     /**
-     * Loads the next key, if there is one. A power failure at the end of a rotation can leave a
-     * next key that equals the current key; such a key is discarded.
+     * Loads the new key of a pending key rotation, if there is one. A power failure at the end of a
+     * rotation can leave a next key that equals the current key; such a key is discarded.
      */
     private Optional<TunnelKey> loadNextKey() throws IOException {
         if (!Files.exists(settings.nextKeyFile())) {
@@ -340,9 +335,7 @@ public final class Tunnel {
                                 .formatted(port));
     }
 
-    /**
-     * Returns the peers that are no longer cluster members; see {@link TunnelPlan#removedPeers}.
-     */
+    /** Returns the peers that are no longer cluster members. */
     public synchronized Set<ServerName> removedPeers(
             EncryptionState desiredState, Collection<ServerName> nodes) {
         return plan.removedPeers(desiredState, nodes);

@@ -42,9 +42,8 @@ final class TunnelDevice {
     private static final int KEEPALIVE_SECONDS = 5;
 
     /**
-     * The rule priority and the routing table number for {@link #probe} connections. Rules with
-     * smaller numbers take precedence. Belay's numbers are smaller than those of the main table's
-     * rule and of typical user-defined rules.
+     * The rule priority and the routing table number for {@link #probe} connections. Belay's rules
+     * precede the main table's rule and typical user-defined rules.
      */
     private static final int PROBE_PRIORITY_AND_TABLE = 7352;
 
@@ -102,10 +101,9 @@ final class TunnelDevice {
     private int appliedMtu;
 
     /**
-     * Creates the object without changing the kernel.
-     *
+     * Creates the object without changing any kernel state.
      * @param joinPort a TCP port that bypasses the tunnel, because a joining machine has no tunnel
-     *     yet and may reuse a node's address
+     * yet and may reuse a node's address
      * @param userspaceProgram the WireGuard implementation to use if the kernel has none
      */
     TunnelDevice(
@@ -197,8 +195,8 @@ final class TunnelDevice {
     }
 
     private String peerSections(TunnelPeer peer) {
-        // During key renewal, the peer's next key has no AllowedIPs, so it can complete a handshake
-        // but cannot carry traffic yet.
+        // During key rotation, the peer's next key has no AllowedIPs, so it can complete a
+        // handshake but cannot carry traffic yet.
         return peerSection(peer, peer.key(), "AllowedIPs = %s/32\n".formatted(peer.address()))
                 + peer.nextKey().map(nextKey -> peerSection(peer, nextKey, "")).orElse("");
     }

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Manages the nftables rules that close Belay's internal ports. A closed port is reachable only
- * through the encrypted tunnel and by the local root user. The API port stays open.
+ * Manages the nftables rules that close Belay's internal ports. A closed port is reachable only by
+ * the local root user and through the WireGuard tunnel between the nodes. The API port stays open.
  */
 public final class TunnelFirewall {
     private static final Logger LOG = LoggerFactory.getLogger(TunnelFirewall.class);
@@ -90,7 +90,8 @@ public final class TunnelFirewall {
 
     /**
      * Installs the rules that close the ports. The rules are reinstalled if a firewall reload
-     * removed them, if an earlier Belay process installed them, or if the port range has changed.
+     * removed them, if an earlier Belay process installed them, or if the kernel's ephemeral port
+     * range has changed.
      */
     void closePorts() {
         var rules = buildRules();

@@ -77,7 +77,7 @@ public final class TunnelKey {
         return Base64.getEncoder().encodeToString(privateKeyBytes);
     }
 
-    /** Returns the public key in Base64, which identifies this node to its peers. */
+    /** Returns the Base64-encoded public key. */
     public String publicKey() {
         try {
             var curve = NamedParameterSpec.X25519;

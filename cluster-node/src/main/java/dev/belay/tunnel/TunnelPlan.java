@@ -49,8 +49,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     private static final String PORTS_CLOSED_LINE = "closed";
 
     /**
-     * These two tokens are part of the file format. They record whether this node uses the tunnel
-     * to a peer in both directions, or only for receiving.
+     * In the saved plan, "speaks" marks a peer with which this node uses the tunnel in both
+     * directions. "hears" marks a peer from which it only receives through the tunnel.
      */
     private static final String SEND_ENCRYPTED_TOKEN = "speaks";
 
@@ -153,8 +153,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
                         nodeKey.key(),
                         requiresEncryption,
                         nodeKey.nextKey());
-        // A peer that has already used its next key has discarded the old key, even if the journal
-        // does not show that yet.
+        // During key rotation, a peer that has used its next key has discarded the old one, even if
+        // the journal does not show that yet.
         return peers.stream()
                         .anyMatch(existing ->
                                 existing.name().equals(peer.name())

@@ -28,7 +28,7 @@ public record WireGuard(Implementation implementation, String reason) {
         USERSPACE,
         NONE,
         /**
-         * The probe timed out or failed unexpectedly. WireGuard may be available nonetheless, so
+         * Detection timed out or failed unexpectedly. WireGuard may be available nonetheless, so
          * callers must not treat this as {@link #NONE}.
          */
         UNKNOWN

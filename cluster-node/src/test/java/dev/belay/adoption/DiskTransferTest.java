@@ -23,7 +23,10 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(60)
 class DiskTransferTest {
-    /** Two resyncs fill the queue, so the copy of the 8 TiB disk has to wait. */
+    /**
+     * Two resyncs occupy all slots of the {@code BulkQueue}, so the copy of the 8 TiB disk has to
+     * wait.
+     */
     @Test
     @SuppressWarnings(
             "NullAway") // The cluster dependencies are null, because copying disks does not use

@@ -17,8 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The number passed to {@code saveAndPrune} and {@code begin} is how many backups to keep; 0 keeps
- * all. A context consists of a cluster ID, a VM ID and a series name.
+ * Tests which backups are pruned. The number passed to {@code saveAndPrune} and {@code begin} is
+ * how many backups to keep; 0 keeps all. A context consists of a cluster ID, a VM ID and a series
+ * name.
  */
 class BackupSeriesTest {
     private static final BackupContext CONTEXT = TestBackups.context("a", "web1", "daily");

@@ -932,7 +932,6 @@ class CliTest {
                         assertThat(help).contains("--api", "--token-file", "--ca-file", "--json"));
     }
 
-    /** Returns the usage messages of all leaf commands. */
     private static List<String> leafUsageMessages(Object command) {
         var commandLine =
                 command instanceof CommandLine existing ? existing : new CommandLine(command);

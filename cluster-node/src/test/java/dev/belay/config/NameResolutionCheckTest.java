@@ -13,7 +13,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class NameResolutionCheckTest {
-    /** Validates a cluster with the given node addresses. The first address is the local node's. */
+    /** The first address is the local node's. */
     private static Optional<String> findProblem(Map<String, String> hosts, String... addresses) {
         var nodes =
                 Arrays.stream(addresses)

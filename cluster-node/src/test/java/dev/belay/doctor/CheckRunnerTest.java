@@ -83,8 +83,8 @@ class CheckRunnerTest {
                             quickCheckRan.countDown();
                             return GOOD;
                         });
-        // The listener blocks the runner until the quick check has run. Otherwise the quick check
-        // could also time out on a busy machine.
+        // The callback for slow checks blocks the runner until the quick check has run. Otherwise
+        // the quick check could also time out on a busy machine.
         assertThat(
                         new CheckRunner(Duration.ofMillis(50), 2)
                                 .run(

@@ -52,7 +52,6 @@ class DoctorCommandTest {
                 .orElseThrow(() -> new AssertionError("no finding for " + subject + " in " + out));
     }
 
-    /** The test occupies the HTTP port, so the port check must fail. */
     @Test
     void reportsFindingsAsJsonAndLeavesNoFiles() throws IOException {
         try (var portBlocker = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -48,8 +48,7 @@ class NetworkChecksTest {
             var largestPacketSize = new AtomicInteger();
             Thread.ofVirtual().start(() -> replyToProbes(peer, largestPacketSize));
 
-            // Retry, because a reply may be late on a busy machine, and the check then counts the
-            // packet as lost.
+            // Retry, because the check counts a late reply on a busy machine as a lost packet.
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
                             new MtuCheck(List.of(BRAVO), peer.getLocalPort()).run().isEmpty()

@@ -38,7 +38,6 @@ class FenceAgentCheckTest {
                 Map.of("ip", "10.0.0.9"));
     }
 
-    /** Returns the actions with which the fake agent was invoked. */
     private List<String> invokedActions() throws IOException {
         return Files.readAllLines(directory.resolve("input.log")).stream()
                 .filter(line -> line.startsWith("action="))

@@ -13,7 +13,7 @@ class FenceAgentMetadataTest {
     private static final String POWER_AGENT_METADATA =
             "<resource-agent name=\"fence_it\"><actions><action name=\"off\"/><action name=\"reboot\"/></actions></resource-agent>";
 
-    /** Such an agent cuts off storage access instead of power. */
+    /** An agent that cannot reboot cuts off storage access instead of power. */
     @Test
     void agentWithoutRebootActionIsAssumedToLeaveServersRunning() {
         assertThat(FenceAgentMetadata.parse("<?xml version=\"1.0\" ?>\n" + POWER_AGENT_METADATA))

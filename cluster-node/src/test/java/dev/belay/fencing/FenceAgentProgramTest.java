@@ -77,7 +77,7 @@ class FenceAgentProgramTest {
         assertThat(result.detail()).contains("confirmed", "Timed out");
     }
 
-    /** An agent without a "reboot" action is assumed to cut off only storage, not power. */
+    /** Such an agent is assumed to cut off only storage, not power. */
     @Test
     void rejectsAgentWithoutRebootAction() throws Exception {
         var agent =

@@ -98,7 +98,7 @@ class ApiLimitsTest {
     @Test
     void healthCheckRespondsWhileAnotherHandlerIsBusy() {
         try (var node = new TestNode()) {
-            // Load the classes with a warm-up request. That shortens the busy wait below, which
+            // Send a warm-up request to load the classes. This shortens the busy wait below, which
             // delays other tests' handlers.
             node.get("/api/v1/health/ready");
             var status =

@@ -63,7 +63,7 @@ class ConsoleFilesTest {
         assertThat(get("/console/novnc/package.json").statusCode()).isEqualTo(404);
     }
 
-    /** A browser runs a module only if it has a JavaScript content type. */
+    /** Browsers run only modules that are served with a JavaScript content type. */
     @Test
     void servesTerminalWithStylesheet() throws Exception {
         assertThat(get("/console/xterm/lib/xterm.mjs").headers().firstValue("Content-Type"))

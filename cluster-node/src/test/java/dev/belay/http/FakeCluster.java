@@ -275,7 +275,7 @@ public final class FakeCluster
         return stalePlans.isPresent() ? (S) stalePlans.get() : singletons.state(singleton);
     }
 
-    /** The audit entries of VM and image requests. */
+    /** The audit records of VM and image requests. Other requests are not recorded here. */
     public final List<AuditRecord> auditRecords = new CopyOnWriteArrayList<>();
 
     @Override
@@ -299,7 +299,6 @@ public final class FakeCluster
 
     public volatile boolean accountsLoaded = true;
 
-    /** If present, {@link #accounts()} returns this value instead of the stored accounts. */
     public volatile Optional<Accounts> accountsOverride = Optional.empty();
 
     @Override
@@ -405,10 +404,7 @@ public final class FakeCluster
         staleAlphaState = Optional.of(alphaState);
     }
 
-    /**
-     * Advances the clock, passes the input to the VM's state machine, and applies the events.
-     * Actions run if {@link #shouldExecuteActions} is set.
-     */
+    /** Advances the clock and passes the input to the VM's state machine. */
     public synchronized Reply<VmState> deliver(VmName vm, VmInput input) {
         now = now.plusMillis(100);
         var decision =
@@ -573,9 +569,7 @@ public final class FakeCluster
 
     public volatile Optional<BackupParameters> lastBackupParameters = Optional.empty();
 
-    /**
-     * If present, reads return this value instead of the stored backup plans, as on a lagging node.
-     */
+    /** Simulates the stale reads of a lagging node. */
     public volatile Optional<BackupPlans> backupPlansOverride = Optional.empty();
 
     /**

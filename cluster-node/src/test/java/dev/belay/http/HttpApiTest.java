@@ -544,7 +544,7 @@ class HttpApiTest {
                 "placement.only. beta: This server has only 512 MiB");
     }
 
-    /** Gamma is a witness, so it cannot run VMs. */
+    /** Gamma is the witness. */
     @ParameterizedTest
     @CsvSource({"only, delta", "prefer, delta", "avoid, delta", "only, gamma"})
     void rejectsUnknownServerOrWitnessInPlacement(String field, String serverName) {

@@ -270,10 +270,7 @@ class OpenApiTest {
         }
     }
 
-    /**
-     * Returns whether the property is nullable. For a {@code $ref}, the referenced schema declares
-     * this.
-     */
+    /** Follows the property's {@code $ref}, if it has one. */
     private boolean isNullable(JsonNode property) {
         var reference = property.at("/allOf/0/$ref").asText();
         return (reference.isEmpty() ? property : document.at(reference.substring(1)))
@@ -316,6 +313,7 @@ class OpenApiTest {
         }
     }
 
+    /** {@code FOREIGN_PAGE} rejects a cross-origin request. */
     private static boolean appliesToAnyRequest(Problem.Code code) {
         return switch (code) {
             case MALFORMED_REQUEST,

@@ -90,7 +90,7 @@ public final class TestNode implements AutoCloseable {
                         .join();
     }
 
-    /** Adds a user with the viewer role, and returns the invitation code for the first login. */
+    /** Returns the new user's invitation code. */
     public String inviteViewer(String name) {
         var invitationCode = Secrets.newInvitationCode();
         var request =

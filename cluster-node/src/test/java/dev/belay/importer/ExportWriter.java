@@ -52,7 +52,6 @@ public record ExportWriter(Path directory, Path sourceDisk, String name, String 
                         .write(Format.valueOf(args[0])));
     }
 
-    /** Writes the export and returns its path. */
     public Path write(Format format) throws IOException {
         Files.createDirectories(directory);
         return switch (format) {

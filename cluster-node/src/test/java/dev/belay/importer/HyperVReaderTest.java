@@ -133,7 +133,7 @@ class HyperVReaderTest {
     }
 
     /**
-     * Adds identical entries to the object list. Type 1 is another object list, and type 2 a key
+     * Adds {@code count} identical entries. Type 1 is another object list, and type 2 is a key
      * table.
      */
     private static void addObjectListEntries(ByteBuffer file, int count, int type, int offset, int length) {

@@ -20,8 +20,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the parsing of XenServer exports (XVA). {@code xva(overrides)} returns a sample description
- * in which the given VM fields are replaced.
+ * Tests the parsing of XenServer exports (XVA). The argument of {@code xvaDescription} overrides
+ * fields of the sample VM.
  */
 class XvaReaderTest {
     private final ForeignVm vm = parseSingleVm(xvaDescription(Map.of()));

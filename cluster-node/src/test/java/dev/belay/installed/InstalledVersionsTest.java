@@ -20,8 +20,8 @@ class InstalledVersionsTest {
     private InstalledVersions versions = new InstalledVersions(Path.of(""));
 
     /**
-     * Installs three Belay releases. Each has a file named {@code speaks}, which holds the highest
-     * cluster protocol version that the release supports.
+     * Installs three Belay releases. The file {@code speaks} holds the highest cluster version that
+     * a release supports.
      */
     @BeforeEach
     void install() throws IOException {

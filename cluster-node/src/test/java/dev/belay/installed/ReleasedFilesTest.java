@@ -37,9 +37,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Checks that the last release can read the settings and VM state files of this build. This is
- * required because a node may be rolled back to that release while its VMs run. The tests read the
- * files with the release's own classes.
+ * Uses the last release's own classes to read this build's settings and VM state files, because a
+ * node may be rolled back to that release while its VMs run.
  */
 @Tag("update")
 class ReleasedFilesTest {

@@ -15,8 +15,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Starts a JVM with the flags from the {@code belay} launcher script, and verifies that the JVM
- * exits when any thread runs out of memory.
+ * Verifies that a JVM with the flags from the {@code belay} launcher script exits with status 3
+ * when any thread runs out of memory.
  */
 class OutOfMemoryExitTest {
     /** Matches two shell arrays in the launcher: the common JVM flags and the node's JVM flags. */
@@ -61,7 +61,6 @@ class OutOfMemoryExitTest {
                 "surefire.test.class.path", System.getProperty("java.class.path"));
     }
 
-    /** Leaks memory on a background thread while the main thread sleeps. */
     static final class LeakingProgram {
         private LeakingProgram() {}
 

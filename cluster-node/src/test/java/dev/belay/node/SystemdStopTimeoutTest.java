@@ -9,9 +9,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests parsing of the systemd timeouts that limit how long a node may take to stop. Belay counts
- * on having four minutes; anything beyond that is extra time. In the test data, "|" stands for a
- * line break.
+ * Tests parsing of the systemd timeouts that limit how long a node may take to stop. Belay assumes
+ * a limit of at least four minutes, and {@code extraTime} is the part beyond that. In the test
+ * data, "|" stands for a line break.
  */
 class SystemdStopTimeoutTest {
     @ParameterizedTest

@@ -58,8 +58,8 @@ class VmShardExtractorTest {
     }
 
     /**
-     * With dynamic membership, a witness can join later. The choice of shard must ignore witnesses,
-     * because a VM's shard must never change.
+     * A witness could join later and a VM's shard must never change, so the choice of shard ignores
+     * witnesses.
      */
     @Test
     void usesOneShardPerVmWhenMembershipIsDynamic() {

@@ -29,8 +29,8 @@ final class DiskFaultInjector {
     }
 
     /**
-     * Inserts the new node between the disk's raw-format node ("leg") and that node's child
-     * ("lock").
+     * Inserts the blkdebug node between the disk's raw-format node (named "legN") and its child
+     * (named "lockN").
      */
     private static void inject(PairQmp storageQmp, int diskIndex, ObjectNode errorRule) {
         var blkdebugOptions =

@@ -53,7 +53,6 @@ final class IdleEchoConnection implements AutoCloseable {
         return reply;
     }
 
-    /** Sends a line, and throws unless the guest echoes it with the expected sequence number. */
     void verifyEcho() throws IOException {
         linesSent++;
         var reply = request("line " + linesSent);

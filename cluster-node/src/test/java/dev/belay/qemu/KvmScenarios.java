@@ -119,8 +119,8 @@ final class KvmScenarios {
                             spec.withLevel(ProtectionLevel.RESTART),
                             PairPurpose.MIRROR,
                             this::testMirror);
-            // Only this scenario leaves the VAPIC device enabled, as it is in VMs from earlier
-            // releases.
+            // Only this scenario enables the VAPIC device, which is present in VMs that earlier
+            // releases created.
             case MIGRATION ->
                     withGuest(
                             lab.spec().withLevel(ProtectionLevel.RESTART),
@@ -335,8 +335,8 @@ final class KvmScenarios {
         lab.a.resumeRenewingLease();
         awaitReplies();
 
-        // Close Belay's hypervisor object first, so that it cannot kill QEMU. If QEMU then dies
-        // with its watchdog, the kernel must have killed QEMU.
+        // Close Belay's hypervisor first, so that only the kernel can kill QEMU when its parent,
+        // the watchdog, dies.
         lab.a.hypervisor().close();
         qemu.parent().orElseThrow().destroyForcibly();
         await().atMost(TIMEOUT).until(() -> !qemu.isAlive());

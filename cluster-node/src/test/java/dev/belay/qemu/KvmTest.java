@@ -17,8 +17,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Runs real guests under KVM. If KVM does not work on this machine, the tests run inside an
- * emulated host that provides it.
+ * Runs real guests under KVM, in a separate process that executes {@link KvmScenarios}. If KVM does
+ * not work on this machine, that process runs inside an emulated host that provides KVM.
  */
 @Tag("kvm")
 @Timeout(value = 40, unit = TimeUnit.MINUTES)
@@ -61,8 +61,8 @@ class KvmTest {
     }
 
     /**
-     * This scenario needs a kernel with VLAN support, which some test machines lack. It is among
-     * the KVM tests because their emulated host has such a kernel.
+     * This scenario needs a kernel with VLAN support, which the emulated host has but some test
+     * machines lack.
      */
     @Test
     void vlanSurvivesMigrationAndTakeoverAndUplinkFailover() throws IOException {

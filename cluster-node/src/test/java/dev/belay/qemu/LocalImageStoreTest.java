@@ -228,8 +228,8 @@ class LocalImageStoreTest {
     }
 
     /**
-     * The cleanup deletes images that are not registered in the cluster. Images from the server's
-     * previous cluster are unregistered too, and must be moved aside to survive.
+     * If these images stayed in place, they would be deleted, like every image that is not
+     * registered in the current cluster.
      */
     @Test
     void imagesOfPreviousClusterAreSetAside() throws IOException {
@@ -246,7 +246,7 @@ class LocalImageStoreTest {
         assertThat(directory.toFile().list()).containsExactly("before-this-cluster");
     }
 
-    /** {@code reconcile} cleans up the directory and returns the images that this server lacks. */
+    /** {@code reconcile} returns the images that this server lacks. */
     @Test
     void reconcileKeepsUnrelatedFilesAndSetsAsideTruncatedImage() throws IOException {
         var directory = Files.createDirectories(settings.disksDir().resolve("images"));

@@ -15,10 +15,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Tests a VM whose disk was created from an image that no longer exists. A server that already has
- * a copy of the disk must be able to start the VM without the image.
- */
+/** Tests a VM whose disk was created from an image that no longer exists. */
 class MissingSourceImageTest {
     @TempDir private Path directory;
 

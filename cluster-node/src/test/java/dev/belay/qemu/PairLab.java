@@ -30,13 +30,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
- * A test fixture for a VM that is replicated between two servers, {@code a} and {@code b}. Their
- * guests share one bridge. The guest echoes lines on port 7, stores them on port 8, and can run a
- * shell on port 10.
+ * A test fixture for a VM that is replicated between two servers, {@code a} and {@code b}, which
+ * share a bridge. The guest echoes lines on port 7, stores lines on port 8, and can run a shell on
+ * port 10.
  *
- * <p>A replica is the VM's process on one server. Methods identify it by its epoch, a number that
- * increases with each new replica. A sync copies the primary replica's state to a new secondary
- * replica.
+ * <p>Each replica (the VM's process on one server) is identified by an increasing number, its
+ * epoch. A sync copies the primary's state to a new secondary.
  */
 final class PairLab implements AutoCloseable {
     static final String VM = "web";
@@ -218,7 +217,6 @@ final class PairLab implements AutoCloseable {
         waiter.until(writeCount, currentCount -> currentCount >= initialCount + count);
     }
 
-    /** Returns a file in the directory that holds the VM's disk copies. */
     static Path diskFile(QemuLab server, String name) {
         return server.settings.disksDir().resolve("legs").resolve(VM).resolve(name);
     }

@@ -30,9 +30,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the conditions under which a restarted node rolls back an interrupted sync. A sync copies a
- * running VM to a second server. A rollback sends commands to QEMU, but these tests run no QEMU.
- * The resulting "not responding" error shows that a rollback was attempted.
+ * Tests when a restarted node rolls back an interrupted sync (the copying of a running VM to a
+ * second server). These tests run no QEMU, so an attempted rollback fails with "not responding".
  */
 class PairSyncManagerTest {
     private static final VmName WEB = new VmName("web");

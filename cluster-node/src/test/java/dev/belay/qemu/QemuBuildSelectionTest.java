@@ -197,9 +197,8 @@ class QemuBuildSelectionTest {
     }
 
     /**
-     * In the second case, the guest first switches to ("borrows") the disks of its mirror, as after
-     * a disk failure. {@code goSolo} completes the migration by letting the target run the guest
-     * alone.
+     * {@code borrowDisks} switches the guest to its mirror's disks, as after a disk failure. {@code
+     * goSolo} completes the migration by letting the target run the guest alone.
      */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

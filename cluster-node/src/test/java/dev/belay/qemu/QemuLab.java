@@ -69,11 +69,6 @@ public final class QemuLab implements AutoCloseable {
     private volatile QemuHypervisor hypervisor;
     private volatile boolean renewing = true;
 
-    /**
-     * Creates a server.
-     *
-     * @param serverNumber distinguishes the servers of one test
-     */
     QemuLab(int serverNumber) throws IOException {
         this(serverNumber, PairSettings.DEFAULT);
     }
@@ -215,7 +210,7 @@ public final class QemuLab implements AutoCloseable {
                 new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
     }
 
-    /** Returns the test client's address on the bridge. */
+    /** Returns the address on the bridge from which tests connect to guests. */
     String hostAddress() {
         return subnet + ".1";
     }
@@ -225,7 +220,7 @@ public final class QemuLab implements AutoCloseable {
     }
 
     /**
-     * Returns an address in the subnet that each guest's second NIC uses. The test client has host
+     * Returns an address in the subnet that each guest's second NIC uses. Tests connect from host
      * number 1.
      */
     String secondSubnetAddress(int hostNumber) {
@@ -255,7 +250,6 @@ public final class QemuLab implements AutoCloseable {
                                         Optional.of(guestAddress(guestNumber)))));
     }
 
-    /** Sends one line to the guest and returns its reply. */
     String sendToGuest(int guestNumber, int port, String line, Duration timeout) throws IOException {
         return sendLine(guestAddress(guestNumber), port, line, timeout);
     }

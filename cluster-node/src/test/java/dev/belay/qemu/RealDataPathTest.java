@@ -37,9 +37,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests the disk I/O of real guests: thin provisioning, the comparison of mirrored copies while the
- * guest runs, and disk failures. Some tests use the fast path, on which QEMU opens disk files
- * directly instead of through a storage daemon. In calls such as {@code lab.start(lab.a, 1)}, the
- * number is the epoch, which identifies one replica of the VM.
+ * guest runs, and disk failures. With the disk option {@code fastPath}, QEMU opens disk files
+ * directly instead of through a storage daemon. Arguments such as {@code (lab.a, 1)} identify a
+ * replica by server and epoch. {@code goSolo} makes a replica continue without its peer.
  */
 @Tag("disks")
 @Timeout(900)

@@ -22,10 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests disk borrowing with real guests: when a VM's local disk fails, the guest keeps running and
- * uses the mirrored copy on another server. Replicas are identified by their epoch: 1 is the guest
- * on server a, and 2 is its mirror on server b. These tests need root and the BELAY_* environment
- * variables.
+ * Tests disk borrowing with real guests: when a VM's local disk fails, the guest keeps running on
+ * the mirror's copy. Epoch 1 identifies the guest on {@code lab.a}, and epoch 2 its mirror on
+ * {@code lab.b}. These tests need root and the BELAY_* environment variables.
  */
 @Tag("disks")
 @Timeout(900)

@@ -150,8 +150,8 @@ class RealDiskComparisonTest {
             assertCopiesIdentical(3);
             assertThat(lab.qmp(lab.b, 3).bitmapNames("leg1L.e3")).isEmpty();
 
-            // Check that the copies are also compared when the VM enters lockstep. Delete
-            // base.json, or the sync could use tracked changes and skip the comparison.
+            // Entering lockstep also compares the copies. Without deleting base.json, the sync
+            // could use tracked changes and skip the comparison.
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(4)));
             diskClient.awaitMoreReplies(10);
             Files.delete(vmDirectory(lab.a).resolve("base.json"));

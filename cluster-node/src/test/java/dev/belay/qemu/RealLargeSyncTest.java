@@ -167,10 +167,7 @@ class RealLargeSyncTest {
         return lab.a.hypervisor().bulkQueue().acquire(BulkQueue.Urgency.START, 0, job, _ -> {});
     }
 
-    /**
-     * Takes one slot in the receiver's queue of incoming syncs, by preparing a mirror for another
-     * VM.
-     */
+    /** Prepares a mirror for another VM, which takes a slot in the receiver's queue. */
     private void occupyReceiverSlot(String vm) {
         awaitResult(
                 lab.b

@@ -21,7 +21,7 @@ class RealLoadTest {
     private static final int VM_COUNT = 20;
     private static final int SAMPLE_COUNT = 100;
 
-    /** The request to port 8 of guest 3 makes that guest write to its disk. */
+    /** A guest writes data received on port 8 to its disk. */
     @Test
     void reportsSeparateStatisticsForEachVm() throws Exception {
         try (var lab = new QemuLab(0)) {

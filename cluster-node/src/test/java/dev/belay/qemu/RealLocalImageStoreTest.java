@@ -257,11 +257,6 @@ class RealLocalImageStoreTest {
                         }));
     }
 
-    /**
-     * Starts an import and returns its progress messages.
-     *
-     * @param registrar adds the image to the cluster, or returns the reason for refusing it
-     */
     private DataChannel startImport(Path file, Registrar registrar) {
         return new ProgressChannel(
                 imageStore
@@ -284,10 +279,7 @@ class RealLocalImageStoreTest {
         }
     }
 
-    /**
-     * Returns the last progress message. The import has finished changing files when this method
-     * returns.
-     */
+    /** Waits for the import to finish, and returns its last progress message. */
     private static String readLastLine(DataChannel channel) throws IOException {
         return new String(readAll(channel), StandardCharsets.UTF_8).lines().toList().getLast();
     }

@@ -70,17 +70,14 @@ class RealLockstepSelfTestTest {
     }
 
     /**
-     * Waits until the self-test passes. The first attempt may fail on a busy machine, so the
-     * timeout covers the retry that follows five minutes later.
+     * The first attempt may fail on a busy machine, so the timeout is long enough for the
+     * self-test's retry, which comes five minutes later.
      */
     private static void awaitPass(LockstepSelfTest selfTest) {
         await().atMost(Duration.ofMinutes(7)).until(() -> selfTest.problem().isEmpty());
     }
 
-    /**
-     * Waits until the self-test has passed or failed. Until then, its problem text says that it is
-     * running.
-     */
+    /** Until the self-test has passed or failed, {@code problem()} reports it as running. */
     private static void awaitOutcome(LockstepSelfTest selfTest) {
         await().atMost(Duration.ofMinutes(3))
                 .until(() ->

@@ -117,8 +117,8 @@ class RealMigrationTest {
     }
 
     /**
-     * The guest counts requests in memory on port 7, and on its disk on port 8. With {@code
-     * fastPath}, QEMU opens the disk file itself instead of using a storage daemon.
+     * The test guest counts requests to port 7 in memory, and requests to port 8 on its disk. With
+     * {@code fastPath}, QEMU opens the disk file without a storage daemon.
      */
     @ParameterizedTest
     @CsvSource({

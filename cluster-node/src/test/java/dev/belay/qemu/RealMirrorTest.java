@@ -243,7 +243,6 @@ class RealMirrorTest {
         }
     }
 
-    /** Every sync attempt fails, because the disk cannot be copied completely. */
     @Test
     void syncFailsOnUnreadableSectorButGuestContinues() throws Exception {
         lab.start(lab.a, 1);

@@ -182,9 +182,6 @@ class RealPairConnectionsTest {
         return connection;
     }
 
-    /**
-     * Checks the echo connections, whose replies are numbered, and skips the control connection.
-     */
     private void verifyEchoConnections() throws IOException {
         for (var connection : connections) {
             if (connection.hasNumberedReplies()) {
@@ -256,6 +253,7 @@ class RealPairConnectionsTest {
         }
     }
 
+    /** Kills the primary, and lets the secondary continue alone ("go solo"). */
     private void failOver() throws Exception {
         var survivor = secondary();
         lab.qemuProcess(primary, primaryEpoch).destroyForcibly();

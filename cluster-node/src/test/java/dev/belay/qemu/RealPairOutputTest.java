@@ -19,12 +19,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the packet filter of a lockstep guest. Lockstep relies on comparing the output of the
- * primary and the secondary, and QEMU cannot compare IPv6 packets. By default, the filter drops
- * them while a VM is in lockstep or has protection level SYSTEM.
+ * Tests the packet filter of a lockstep guest. QEMU cannot compare the IPv6 output of the primary
+ * and the secondary, so by default the filter drops it while a VM is in lockstep or has protection
+ * level SYSTEM.
  *
- * <p>The numbers passed to the lab are epochs, each of which identifies a replica. These tests need
- * root, IPv6 and the BELAY_* environment variables.
+ * <p>The numbers passed to the lab are epochs, each of which identifies a replica. {@code goSolo}
+ * makes a replica continue without its peer. These tests need root, IPv6 and the BELAY_*
+ * environment variables.
  */
 @Tag("lockstep")
 @Timeout(900)
@@ -87,8 +88,7 @@ class RealPairOutputTest {
     /**
      * A primary that has lost contact with its secondary must block its output, because the
      * secondary may have taken over. This test only simulates the loss, and the two QEMU processes
-     * stay connected. After the primary's node restarts, it can detect the loss only from its
-     * persisted state.
+     * stay connected. A restarted node can therefore detect the loss only from its persisted state.
      */
     @Test
     void restartedNodeKeepsOutputBlockedAndReportsPeerLossAgain() throws Exception {
@@ -134,7 +134,6 @@ class RealPairOutputTest {
         }
     }
 
-    /** Reads the counter of the rule that drops IPv6, which matches on the EtherType. */
     private static long droppedIpv6PacketCount(QemuLab server) {
         return filterRules(server)
                 .lines()

@@ -537,9 +537,8 @@ class RealPairTest {
     }
 
     /**
-     * Pauses the secondary's storage daemon, kills the primary, and returns the paused daemon. This
-     * method first waits until the daemon is idle. Otherwise QEMU would block on pending I/O and
-     * not detect the loss of the primary.
+     * Pauses and returns the secondary's storage daemon. The daemon must be idle first, or QEMU
+     * would block on pending I/O and not detect the loss of the primary.
      */
     private ProcessHandle stallSecondaryDiskAndKillPrimary() throws Exception {
         PairLab.sendSignal(lab.qemuProcess(lab.a, 1), "STOP");
@@ -800,7 +799,7 @@ class RealPairTest {
         System.out.println("measured: " + lab.a.hypervisor().inspector().lockstepStatistics());
     }
 
-    /** Waits for the secondary, which detects lockstep slightly later than the primary. */
+    /** The secondary detects lockstep slightly later than the primary. */
     private void awaitSecondaryInLockstep() throws Exception {
         var replicaId = lab.replicaId(2);
         var startNanos = System.nanoTime();

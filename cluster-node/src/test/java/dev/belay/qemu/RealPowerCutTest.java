@@ -152,8 +152,8 @@ class RealPowerCutTest {
             primary = peer();
             primaryEpoch = ++peerEpoch;
             lab.start(primary, primaryEpoch);
-            // Start the writers only after the comparison, or they would overwrite the differences
-            // caused by the cut.
+            // Start the writers only after the copies have been compared, or they would overwrite
+            // the differences caused by the power cut.
             assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
                     .startsWith("compared the disks");
             assertThat(
@@ -202,8 +202,9 @@ class RealPowerCutTest {
     }
 
     /**
-     * Clears the dirty bitmaps on purpose, to prove that the comparison in the other tests detects
-     * lost data. A power cut just after a flush loses nothing, so the test may need several cuts.
+     * Clears the dirty bitmaps on purpose, to prove that {@link #areCopiesIdentical}, on which the
+     * other tests rely, detects lost data. A power cut just after a flush loses nothing, so the
+     * test may need several cuts.
      */
     @Test
     void copiesDifferWhenBitmapsAreCleared() throws Exception {

@@ -120,7 +120,7 @@ class RealQemuTest {
 
     /**
      * The log is truncated while QEMU has it open, so QEMU must not keep writing at its old offset.
-     * The pattern checks for O_APPEND (octal 2000).
+     * The regular expression checks the file's flags for O_APPEND (octal 2000).
      */
     @Test
     void serialLogIsOpenedInAppendMode() throws Exception {
@@ -338,10 +338,6 @@ class RealQemuTest {
         assertThat(lab.nextEvent(TIMEOUT)).hasFieldOrPropertyWithValue("cause", Cause.DIED);
     }
 
-    /**
-     * The watchdogs pause QEMU and the storage daemon if the node is down for longer than the
-     * lease.
-     */
     @Test
     void restartedNodeReattachesPausedGuestWithoutDiskFailure() throws Exception {
         reopenLabWithLease(SHORT_LEASE);

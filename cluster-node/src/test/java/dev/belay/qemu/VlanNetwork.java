@@ -15,9 +15,9 @@ import java.util.Map;
 import java.util.concurrent.ThreadFactory;
 
 /**
- * Connects a test server's bridge to a simulated switch, and puts the test client on a VLAN of that
- * switch. If the server's uplink to the switch fails, guest traffic can be rerouted through the
- * uplink of a second server, which runs in a network namespace named "there".
+ * Connects a test server's bridge to a simulated switch, and puts the test's network client on a
+ * VLAN of that switch. If the server's uplink to the switch fails, guest traffic can be rerouted
+ * through the uplink of a second server, which runs in a network namespace named "there".
  */
 final class VlanNetwork implements AutoCloseable {
     static final int VLAN = 20;

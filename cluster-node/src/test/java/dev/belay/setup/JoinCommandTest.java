@@ -81,7 +81,7 @@ class JoinCommandTest {
         assertThat(output.toString()).contains("already node bravo");
     }
 
-    /** A join token ends in a dot and the certificate fingerprint of the node that issued it. */
+    /** The part of a join token after the dot is its issuer's certificate fingerprint. */
     @Test
     void sendsTokenOnlyToNodeThatIssuedIt() throws IOException {
         var bravoConfig = writeConfig("bravo");

@@ -46,7 +46,7 @@ class TunnelSetupTest {
         assertThat(withoutTun.remedy().orElseThrow()).contains("--device /dev/net/tun");
     }
 
-    /** PROGRAM is the userspace implementation. */
+    /** {@code PROGRAM} means that WireGuard runs in userspace. */
     @Test
     void selectsWireGuardImplementationFromProbeOutput() {
         assertThat(probeWithFailingTool("ip", "Error: Unknown device type.").implementation())

@@ -183,10 +183,7 @@ class SpecParserTest {
                         "name", "cpus", "memoryMiB", "disks[0].name", "disks[0].kind", "colour");
     }
 
-    /**
-     * The columns are an invalid line, the field to be reported, and the expected error. The line
-     * is merged into a valid specification.
-     */
+    /** Each row's invalid line is merged into an otherwise valid specification. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -160,8 +160,8 @@ class LocalTunnelTest {
     }
 
     /**
-     * A peer cannot read this node's next key while the peer is down. Without that key, the peer
-     * would reject this node's traffic after the rotation.
+     * A peer that is down cannot read this node's next key, and would reject this node's traffic
+     * after the rotation. In the first loop, the peer is down in every tenth round.
      */
     @Test
     void rotatesKeyOnlyAfterPeersHadTimeToReadNextKey() throws IOException {

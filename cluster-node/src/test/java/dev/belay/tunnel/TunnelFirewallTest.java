@@ -82,7 +82,6 @@ class TunnelFirewallTest {
         assertThat(rulesetsSentToNft.getLast()).contains("10.0.0.12");
     }
 
-    /** An earlier process closed the ports and exited without reopening them. */
     @Test
     void retriesOpeningPortsUntilSuccessful() {
         newFirewall().closePorts();

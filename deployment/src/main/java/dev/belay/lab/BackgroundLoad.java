@@ -12,8 +12,8 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * Measures the CPU load from other programs, and warns the user if it is high. A high load starves
- * the guests and nodes, which then appear broken.
+ * Detects high CPU load from other programs. Such load starves the guests and nodes, which then
+ * appear broken.
  */
 final class BackgroundLoad {
     private static final Path PROC_STAT = Path.of("/proc/stat");
@@ -23,8 +23,8 @@ final class BackgroundLoad {
     private static final int IOWAIT_COLUMN = 4;
 
     /**
-     * The last column to count. Later columns hold guest time, which the earlier columns already
-     * include.
+     * The last column of {@code /proc/stat} to count. Later columns hold guest time, which the
+     * earlier columns already include.
      */
     private static final int STEAL_COLUMN = 7;
 

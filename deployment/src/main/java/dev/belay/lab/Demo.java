@@ -99,8 +99,8 @@ public final class Demo implements Callable<Integer> {
     }
 
     /**
-     * Removes the lab unless {@code --keep} was given. Both {@link #call} and the shutdown hook
-     * call this method; only the first call has an effect.
+     * Removes the lab unless {@code --keep} was given. Runs at most once, because the shutdown hook
+     * also calls it.
      */
     private void cleanUp() {
         if (skipCleanup.compareAndSet(false, true)) {
@@ -320,7 +320,10 @@ public final class Demo implements Callable<Integer> {
                         .stripTrailing());
     }
 
-    /** Polls for the report, because the guest may respond before the report is available. */
+    /**
+     * Polls for the VM's latest failover report, because the guest may respond before the report is
+     * available.
+     */
     private static Optional<JsonNode> awaitFailoverReport(Lab lab) {
         var deadline = TimeMark.after(REPORT_TIMEOUT);
         do {

@@ -267,7 +267,6 @@ public final class Lab implements AutoCloseable {
         return LabNetwork.listOpenTaps(namespace(server));
     }
 
-    /** Returns the servers on which a VM has a QEMU process. */
     public List<String> serversRunning(String vm) {
         return qemuProcesses(vm).stream().map(Qemu::node).toList();
     }
@@ -285,7 +284,6 @@ public final class Lab implements AutoCloseable {
         new LabInspector(handle).awaitReady(List.of(node), timeout);
     }
 
-    /** Waits until a VM runs in lockstep, and reports progress meanwhile. */
     public void awaitLockstep(String vm, Duration timeout) {
         new LabGuests(handle).awaitLockstep(vm, timeout);
     }
@@ -307,9 +305,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Sends SIGKILL to a node's processes, except any tunnel daemon. The node's links stay up, so
-     * peers receive FIN and RST. A later start does not count as a reboot.
-     *
+     * Sends SIGKILL to a node's processes, except any userspace WireGuard daemon. The node's links
+     * stay up, so peers receive FIN and RST. A later start does not count as a reboot.
      * @return the time just before the signals
      */
     public Instant killProcesses(String node) {
@@ -341,8 +338,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Sends SIGSTOP to a node's processes, including its JVM, QEMUs and storage daemons. Any tunnel
-     * daemon keeps running.
+     * Sends SIGSTOP to a node's processes, including its JVM, QEMUs and storage daemons. Any
+     * userspace WireGuard daemon keeps running.
      */
     public void pause(String node) {
         faults().pause(node);
@@ -354,8 +351,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Silently drops a node's packets on the cluster network. Repeated calls add up. Like a broken
-     * cable, the fault persists across a power cut.
+     * Silently drops a node's packets on the cluster network. A further call adds to the existing
+     * cuts. Like a broken cable, the fault persists across a power cut.
      */
     public void cutNetwork(String node, Direction direction) {
         faults().cutNetwork(node, direction);

@@ -49,8 +49,8 @@ public final class LabCommand implements Runnable {
 
     /**
      * Moves {@code --name}, {@code --lab} and {@code --json} in front of the {@code --} separator,
-     * so that they are still parsed as options. Users need the separator to pass a negative
-     * duration such as {@code -1h}.
+     * so that they are parsed as options. Users need the separator to pass a negative duration such
+     * as {@code -1h}.
      */
     public static String[] hoistCommonOptions(String... args) {
         int separatorIndex = List.of(args).indexOf("--");

@@ -29,11 +29,7 @@ record LabDisks(Path labDirectory) {
         return mountRoot().resolve(server);
     }
 
-    /**
-     * Returns the path of the optional image that provides the drive's initial contents.
-     *
-     * @param serverDirectory the server's directory
-     */
+    /** Returns the path of the optional image that provides the drive's initial contents. */
     static Path savedImageIn(Path serverDirectory) {
         return serverDirectory.resolve("disk.img");
     }
@@ -57,7 +53,6 @@ record LabDisks(Path labDirectory) {
         return Files.exists(savedImage(server)) || Files.exists(drive(server).backingImage());
     }
 
-    // --- creation and removal ---
 
     /**
      * Attaches a disk to a server. The disk is blank unless the server has a saved image. If a
@@ -140,7 +135,6 @@ record LabDisks(Path labDirectory) {
         }
     }
 
-    // --- faults and repairs ---
 
     void requireDisk(String server) {
         if (!hasDisk(server)) {

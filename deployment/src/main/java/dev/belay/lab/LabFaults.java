@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.util.UUID;
 
 /**
- * Injects power, process, network and clock faults into the nodes of a lab (a test cluster on one
- * machine). {@link Lab} documents each fault.
+ * Injects faults into a test cluster on one machine. {@link Lab} documents each fault. A node's
+ * supervisor is the process that restarts its JVM.
  */
 record LabFaults(LabHandle lab) {
     private static final long MIN_FLAP_MILLIS = 100;
@@ -17,8 +17,7 @@ record LabFaults(LabHandle lab) {
 
     /**
      * Simulates a power cut, in which the node's VM disk loses all unflushed writes.
-     *
-     * @return the time just before the links dropped
+     * @return the time just before the node's network links went down
      */
     Instant cutPower(String node) {
         return powerOff(node, false);
@@ -192,9 +191,8 @@ record LabFaults(LabHandle lab) {
             var target = state.node(node);
             if (!lab.isPoweredOn(node)) {
                 if (lab.processes(node).namespaceExists()) {
-                    // The node was powered off by the cluster's fence agent, which leaves the
-                    // node's namespace behind. That agent does not drop unflushed writes, so drop
-                    // them now.
+                    // A leftover namespace means that the fence agent powered the node off. The
+                    // agent does not drop unflushed writes, so drop them now.
                     new ComponentFaultInjector(lab).dropUnflushedWrites(node);
                 }
                 var bootedState =

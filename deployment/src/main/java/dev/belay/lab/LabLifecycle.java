@@ -237,8 +237,8 @@ final class LabLifecycle {
     }
 
     /**
-     * A lab is abandoned in three cases: its startup or removal was interrupted, it was meant to
-     * end with a process that has now exited, or a host reboot has removed its namespaces.
+     * A lab is abandoned if its startup or removal was interrupted, if it is bound to an owner
+     * process that has exited, or if a host reboot has removed its namespaces.
      */
     private static boolean isAbandoned(LabState state) {
         return switch (state.phase()) {

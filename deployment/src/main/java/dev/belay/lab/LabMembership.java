@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 record LabMembership(LabHandle lab) {
     private static final Duration READY_TIMEOUT = Duration.ofSeconds(120);
 
-    /** Includes the time to migrate the server's VMs. */
+    /** Includes the time to migrate all VMs off a server that is being removed. */
     private static final Duration REMOVAL_TIMEOUT = Duration.ofMinutes(3);
 
     /** A join can fail for a temporary reason, such as a leader election. */
@@ -131,7 +131,6 @@ record LabMembership(LabHandle lab) {
         }
     }
 
-    /** Runs a {@code belay} command in the node's namespace, and returns its output. */
     private String runBelay(LabState.Node node, List<String> subcommand, List<String> args) {
         var commandLine =
                 new ArrayList<>(

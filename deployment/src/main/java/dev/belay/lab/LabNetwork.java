@@ -37,8 +37,8 @@ final class LabNetwork {
     private static final int LOSS_PERCENT = 5;
 
     /**
-     * The sets hold blocked sources ("from"), blocked destinations ("to"), blocked pairs of ports
-     * ("between") and lossy ports ("bad").
+     * The nftables rules of the cluster switch. Their sets hold blocked sources ("from"), blocked
+     * destinations ("to"), blocked pairs of ports ("between") and lossy ports ("bad").
      */
     private static final String SWITCH_RULES =
             """
@@ -502,8 +502,8 @@ final class LabNetwork {
         // another node's namespace.
         namespaces.forEach(namespace -> new NodeProcesses(namespace).killAll(() -> {}));
         // Delete links explicitly, because sockets of killed processes can keep a deleted namespace
-        // and its links alive. Delete the bridge last: a leftover bridge shows the next `belay lab
-        // up` that the removal was incomplete.
+        // and its links alive. Delete the bridge last, so that `belay lab up` can detect an
+        // incomplete removal.
         var bridges =
                 labBridges().stream()
                         .filter(labBridge -> labBridge.lab.equals(labName))
@@ -521,8 +521,8 @@ final class LabNetwork {
     }
 
     /**
-     * Removes the nftables tables of all blackholed uplinks. This method searches the table names
-     * rather than the links, because a powered-off node has no link but may still have a table.
+     * Searches the nftables tables rather than the links, because a powered-off node has no link
+     * but may have a table.
      */
     private static void removeBlackholes(String bridge) {
         for (var table :

@@ -78,8 +78,8 @@ public final class LabOptions {
     }
 
     /**
-     * Sets how long to wait for the initial nodes to become ready. The wait for the latest cluster
-     * version may take as long again.
+     * Sets how long to wait for the initial nodes to become ready. The same timeout then applies
+     * again while the cluster upgrades to its latest version.
      */
     public LabOptions withStartupTimeout(Duration startupTimeout) {
         return with(copy -> copy.startupTimeout = startupTimeout);
@@ -142,9 +142,8 @@ public final class LabOptions {
 
     /**
      * Starts from a copy of an earlier lab's directory, as if after a power cut. Both labs must
-     * have the same number of nodes. Nodes keep their data and cluster addresses. Guests keep their
-     * addresses in the earlier lab's subnet. They are unreachable if the new lab gets a different
-     * subnet.
+     * have the same number of nodes. Nodes keep their data and cluster addresses. Guests also keep
+     * their addresses, so they are unreachable if the new lab gets a different subnet.
      */
     public LabOptions withRestoreFrom(Path directory) {
         return with(copy -> copy.restoreFrom = Optional.of(directory));

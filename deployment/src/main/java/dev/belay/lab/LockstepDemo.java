@@ -57,7 +57,6 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         }
     }
 
-    /** Cuts and restores a server's power while the VM keeps running on the other server. */
     private void powerCycle(String server, SteadyClient client) {
         var wasPrimary = vmField("primary").equals(server);
         client.resetLongestWait();

@@ -80,8 +80,8 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
     }
 
     /**
-     * Returns the directory in which nodes cache the results ("proofs") of their lockstep
-     * self-test. The directory is outside the lab, so that later labs reuse the results.
+     * Returns the cache of lockstep self-test results ("proofs"). It is outside the lab, so that
+     * later labs reuse the results.
      */
     private static String selfTestCacheDirectory() {
         var cache = System.getenv("BELAY_CACHE");

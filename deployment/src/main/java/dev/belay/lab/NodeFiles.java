@@ -94,8 +94,8 @@ record NodeFiles(Path directory) {
     }
 
     /**
-     * Sorts the jars in the same order as the {@code belay} launcher script does, because the AOT
-     * cache is valid for only one class path order.
+     * Sorts the jars like the {@code belay} launcher script, because the AOT cache is valid for
+     * only one class path order.
      */
     private static String classPath(Path jarDirectory) {
         try (var files = Files.list(jarDirectory)) {
@@ -246,8 +246,8 @@ record NodeFiles(Path directory) {
     }
 
     /**
-     * The Belay package includes a prebuilt clock library, because the user's machine may have no
-     * compiler.
+     * Returns the path of the fake clock library that the Belay package includes, because the
+     * user's machine may have no compiler.
      */
     private static Path prebuiltClockLibrary() {
         return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(FAKE_CLOCK_LIBRARY);
@@ -380,8 +380,8 @@ record NodeFiles(Path directory) {
     }
 
     /**
-     * Returns the environment variables for a lab's nodes. The lab stores them, so that a node that
-     * is started later gets the same variables.
+     * Returns the environment variables for a lab's nodes. The lab stores them for nodes that start
+     * later.
      */
     static Map<String, String> environment(Map<String, String> overrides) {
         var variables = new TreeMap<>(belayEnvironment());

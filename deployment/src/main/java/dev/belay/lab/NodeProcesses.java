@@ -38,7 +38,7 @@ record NodeProcesses(String namespace) {
 
         /**
          * Returns whether this is the daemon that encrypts cluster traffic when the kernel lacks
-         * the required module.
+         * WireGuard.
          */
         boolean isTunnelDaemon() {
             return commandLine.endsWith(" belay0");
@@ -122,8 +122,8 @@ record NodeProcesses(String namespace) {
     }
 
     /**
-     * The tunnel daemon replaces a kernel module. A fault that hits a node's processes would not
-     * affect that module, so it must not affect the daemon either.
+     * Injected faults skip the tunnel daemon, because it replaces the WireGuard kernel module,
+     * which signals would not affect.
      */
     private List<ProcessInfo> allExceptTunnelDaemon() {
         return listProcesses().stream().filter(process -> !process.isTunnelDaemon()).toList();

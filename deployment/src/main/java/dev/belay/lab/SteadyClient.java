@@ -71,10 +71,8 @@ public final class SteadyClient implements AutoCloseable {
 
     /**
      * The results so far.
-     *
-     * @param wrongReplyCount the number of replies that differed from the expected reply
-     * @param longestWait the longest wait for a reply since {@link #resetLongestWait}, including a
-     *     wait that is still in progress
+     * @param longestWait the longest wait for a reply since {@link #resetLongestWait}, including
+     * the current wait
      * @param failure why the connection ended, if it did
      */
     public record Stats(

@@ -372,7 +372,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** Uses a daemon thread, because the task may block forever. */
+    /** The task may block forever. */
     private static void runOnDaemonThread(Runnable task) {
         Thread.ofPlatform().daemon().start(task);
     }

@@ -150,7 +150,6 @@ class LabFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** Returns the limits at both ends of alpha's cluster link. */
     private static List<String> rateLimitsOnAlphaLink(Lab lab) {
         return Stream.of(lab.namespace("alpha"), lab.switchNamespace())
                 .flatMap(namespace -> Shell.run("tc", "-n", namespace, "qdisc", "show").lines())
@@ -232,7 +231,8 @@ class LabFaultTest extends FakeNodeLabFixture {
     }
 
     /**
-     * The cut must expire by itself, because a command to end it could run late on a busy machine.
+     * A timed network cut must expire by itself, because a command to end it could run late on a
+     * busy machine.
      */
     @Test
     void timedNetworkCutExpires() {

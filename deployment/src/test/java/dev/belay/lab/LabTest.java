@@ -127,10 +127,6 @@ class LabTest extends FakeNodeLabFixture {
         assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
     }
 
-    /**
-     * Starts a JVM that creates a lab and becomes its owner. The lab is abandoned if that JVM is
-     * killed.
-     */
     private Process startLabOwnerProcess(String name) throws IOException {
         var command = new ArrayList<>(javaCommand("dev.belay.lab.BoundLab"));
         command.addAll(List.of(home.toString(), name));

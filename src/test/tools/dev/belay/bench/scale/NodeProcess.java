@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Runs a {@link SimulatedNode} as a child process. This class writes requests for statistics to the
- * child's standard input, and reads the replies from the child's standard output.
+ * Runs a {@link SimulatedNode} as a child process, and queries its statistics through standard
+ * input and output.
  */
 public final class NodeProcess {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -106,8 +106,8 @@ public final class NodeProcess {
     }
 
     /**
-     * Returns the names of the VMs whose supervisor actor (coordinator) runs on this node. The set
-     * is empty if the node is starting or has exited.
+     * Returns the names of the VMs whose supervisor actor runs on this node, which makes the node
+     * their coordinator. The set is empty if the node is starting or has exited.
      */
     public Set<String> coordinatedVms() {
         return process.isAlive()

@@ -125,7 +125,6 @@ public final class SimulatedCluster implements AutoCloseable {
         return node;
     }
 
-    /** Returns the names of the VMs whose supervising actor is running on some node. */
     public Set<String> vmsWithRunningSupervisor() {
         var vms = new HashSet<String>();
         nodes.values().forEach(node -> vms.addAll(node.coordinatedVms()));
@@ -136,7 +135,6 @@ public final class SimulatedCluster implements AutoCloseable {
         return List.copyOf(addresses.keySet());
     }
 
-    /** Sends a GET request to the node's API, and throws unless it succeeds. */
     public JsonNode get(String node, String path) {
         return sendForJson(request(node, path));
     }

@@ -21,7 +21,6 @@ import java.util.stream.Collectors;
  */
 public final class SimulatedNode {
     enum Statistic {
-        /** The heap usage after a garbage collection, in bytes. */
         USED_HEAP_BYTES("HEAP"),
         /**
          * The total number of bytes allocated. Unlike CPU time, this measure of work is independent

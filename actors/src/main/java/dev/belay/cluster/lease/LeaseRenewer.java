@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * Renews this server's lease, which is its short-lived permission to run VMs. A lease belongs to
  * one incarnation (generation number) of the server. Renewal runs on a dedicated thread and depends
  * only on the journal, so it works before the node has joined the cluster and while actors are
- * busy. The lease period starts when the request is sent (safety.md 8).
+ * busy. The lease period starts when the renewal request is sent (safety.md 8).
  *
  * <p>Each VM process has a watchdog that pauses or kills it when the lease expires. This class has
  * no persistent state, but the watchdogs and their deadlines survive a restart of the node process.
@@ -185,7 +185,7 @@ public final class LeaseRenewer implements AutoCloseable {
         long sentAtNanos = bootClock.getAsLong();
         try {
             var response = authority.renew(server, incarnation).toCompletableFuture();
-            // The lease period starts at sentNanos, no matter how late the response arrives.
+            // The lease period starts at sentAtNanos, no matter how late the response arrives.
             var _ =
                     response.whenComplete((verdict, failure) ->
                             onResponse(incarnation, sentAtNanos, verdict, failure));
@@ -244,9 +244,9 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * Schedules an early retry after the verdict DOUBTED, which means that the cluster suspects
-     * this server of having failed. The cluster may drop its suspicion at any moment. An early
-     * retry can then renew the lease before it expires.
+     * Retries early after the verdict DOUBTED, which means that the cluster suspects this server of
+     * having failed. If the cluster drops its suspicion, the retry can renew the lease before it
+     * expires.
      */
     private void scheduleRetry() {
         if (!retryScheduled.compareAndSet(false, true)) {

@@ -20,10 +20,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Renews a server's lease through the local journal. While that journal is unresponsive, each
- * request also goes to the {@link LivenessPort} of the other voters, and the first verdict (grant
- * or refusal) is used. Every verdict comes from the quorum, through a read that begins after the
- * request (safety.md 8).
+ * Renews a server's lease through this node's journal (the Raft cluster log). While the journal is
+ * unresponsive, each request also goes to the {@link LivenessPort} of the other voters, and the
+ * first verdict (grant or refusal) is used. Either way, the verdict comes from a quorum read that
+ * begins after the request (safety.md 8).
  *
  * <p>The fallback is needed in two cases. First, after a node restart, the lease would expire
  * before the local journal is up. Second, this node may be able to reach other voters but not the
@@ -128,9 +128,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         }
     }
 
-    /**
-     * Returns a stage that completes with the first verdict, and fails only if all requests fail.
-     */
+    /** The returned stage fails only if all requests fail. */
     private static CompletionStage<Verdict> firstVerdict(
             List<CompletionStage<Verdict>> requests) {
         var result = new CompletableFuture<Verdict>();

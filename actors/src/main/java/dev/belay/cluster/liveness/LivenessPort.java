@@ -177,7 +177,7 @@ public final class LivenessPort implements AutoCloseable {
                 _ ->
                         new TimeReply(System.currentTimeMillis(), disarmCountdown.remaining())
                                 .toLine());
-        // The node replaces these default handlers later.
+        // These defaults apply until the corresponding setters are called.
         register(SHUTDOWN_STATUS_REQUEST, _ -> SHUTDOWN_STATUS_REQUEST + " NO");
         register(NodeReport.REQUEST, _ -> NodeReport.REQUEST + " UNKNOWN");
         setApiOpenToAll(false);
@@ -254,7 +254,6 @@ public final class LivenessPort implements AutoCloseable {
         }
     }
 
-    /** Enables queries about the QEMU builds that this server uses. */
     public void setQemuBuilds(QemuBuilds builds) {
         PeerQemuBuildsPoller.registerHandlers(this, builds);
     }

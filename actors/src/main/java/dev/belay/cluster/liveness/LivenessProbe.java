@@ -157,8 +157,7 @@ final class LivenessProbe {
     }
 
     private void onConnectionError(IOException error) {
-        // Try a new connection to find out whether the node process died. If it did, that
-        // connection is refused.
+        // If the node process has died, a new connection is refused.
         if (ConnectErrors.isRefused(error) || tryConnect(ports.node()) == ConnectResult.REFUSED) {
             onConnectionRefused();
         } else {

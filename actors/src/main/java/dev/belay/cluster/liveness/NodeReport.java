@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  */
 public record NodeReport(String consoleUrl, boolean hasUndeliveredAlerts, List<Concern> concerns) {
 
-    /** The request line. The reply starts with the same two tokens. */
+    /** The request line, which is also the prefix of the reply. */
     static final String REQUEST = LivenessPort.PROTOCOL + " report";
 
     static final int MAX_LENGTH = 64 * 1024;

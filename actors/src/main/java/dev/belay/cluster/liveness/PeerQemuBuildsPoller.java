@@ -26,7 +26,7 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
     private static final String MACHINE_TYPE_PREFIX = LivenessPort.PROTOCOL + " machine ";
     private static final String NO_VALUE = "-";
 
-    /** Keeps the reply line short. */
+    /** Keeps the one-line reply to a poll short. */
     private static final int MAX_BUILDS_PER_LIST = 4;
 
     record Inventory(List<String> usableBuilds, List<String> runningBuilds) {}
@@ -46,7 +46,6 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
                 .anyMatch(inventory -> inventory.runningBuilds().contains(build));
     }
 
-    /** Returns the inventories of the servers that are still in the cluster. */
     private Stream<Inventory> inventoriesOfCurrentServers() {
         return nodeDirectory.servers().stream().flatMap(node -> cachedValue(node.name()).stream());
     }

@@ -74,20 +74,19 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /**
      * The server has responded to this node again, or for the first time.
-     *
-     * @param incarnation the incarnation that the server reported. It is empty if only Pekko
-     *     heartbeats arrived, because they carry no incarnation. The receiver then assumes that the
-     *     incarnation is unchanged.
+     * @param incarnation the incarnation number that the server reported. It is empty if only Pekko
+     * heartbeats arrived, because they do not carry it. The listener then assumes that the
+     * incarnation is unchanged.
      */
     public record ServerResponded(ServerName server, Optional<Incarnation> incarnation)
             implements Notification {}
 
     /**
      * The server is unresponsive, or has been without a lease for too long.
-     *
-     * @param vanishedCount the number of servers that stopped responding at about the same time.
-     *     The count includes {@code server} itself, and servers that have only just recovered.
-     * @param vanishedOrRespondingCount {@code vanishedCount} plus the number of responding servers
+     * @param vanishedCount the number of servers that stopped responding at about the same time,
+     * including {@code server} and servers that have only just recovered
+     * @param vanishedOrRespondingCount {@code vanishedCount} plus the number of other servers that
+     * still respond
      * @param processDead whether connections to the server's node process are refused
      * @param silentFor the time since anything was last received from the server
      */
@@ -183,7 +182,6 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         timers.startTimerWithFixedDelay(new CheckServers(), CHECK_INTERVAL);
     }
 
-    /** Starts probing new servers, and stops probing servers that have left the cluster. */
     private void updateProbes() {
         var servers = nodeDirectory.servers();
         var names = servers.stream().map(NodeDirectory.Node::name).collect(toSet());

@@ -11,13 +11,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Delays this node's exit during a machine shutdown for as long as other nodes need its vote.
+ * Delays this node's exit during a machine shutdown for as long as other nodes need its Raft vote.
  * Several machines may shut down together, for example on a UPS signal. Without the delay, the
  * cluster would lose quorum while guests are still powering off. Those guests would be paused, and
  * killed half a minute later.
- *
- * @param runsVms tests whether a server runs any VMs, according to this node's state
- * @param livenessPort the listener from which other nodes query this node's status
+ * @param runsVms tests whether a server runs any VMs, according to this node's view of the cluster
+ * @param livenessPort the listener that reports this node's status to other nodes
  * @param peerPortNumber the port of that listener on the other nodes
  */
 public record VoterShutdownDelay(
@@ -95,7 +94,7 @@ public record VoterShutdownDelay(
                                     : DelayReason.GUESTS_RUNNING;
                 }
             } catch (IOException _) {
-                // The node is already off or unreachable, so there is no point in waiting for it.
+                // The node is off or unreachable, so do not wait for it.
             }
         }
         return 2L * remainingVoters > voterCount ? DelayReason.NONE : reason;

@@ -24,10 +24,7 @@ public record NodeVersions(
         return clusterVersionSupplier.getAsInt();
     }
 
-    /**
-     * Returns the reason why features of the given cluster version are not available yet, or empty
-     * if they are.
-     */
+    /** Returns why the features of the given cluster version are unavailable, if they are. */
     public Optional<String> featureUnavailableReason(int requiredVersion) {
         int currentVersion = clusterVersion();
         if (requiredVersion <= currentVersion) {

@@ -18,11 +18,6 @@ import java.util.Optional;
 public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     public static final VersionUpgradeTimer NOT_STARTED = new VersionUpgradeTimer(Optional.empty());
 
-    /**
-     * Starts, keeps or resets the timer according to the current builds.
-     *
-     * @param buildsOfUpNodes the builds of the nodes that are up
-     */
     public VersionUpgradeTimer update(
             int currentVersion,
             Collection<ServerName> nodes,

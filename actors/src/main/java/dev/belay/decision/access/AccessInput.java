@@ -8,7 +8,7 @@ import java.time.Duration;
  * first.
  */
 public sealed interface AccessInput {
-    /** Creates a user, who then sets a password with the invitation code. */
+    /** Creates a user, who then sets a password by redeeming an invitation code. */
     record AddUser(String name, @WireName("may") Permissions permissions, SecretHash invitation)
             implements AccessInput {}
 

@@ -37,8 +37,8 @@ public final class AccessStateMachine {
     public static final Pattern NAME_PATTERN = Pattern.compile("[a-z][a-z0-9.-]{0,39}");
 
     /**
-     * The maximum number of users, and also the maximum number of tokens. A limit is needed because
-     * every authentication scans all accounts.
+     * Applies to users and to tokens separately. A limit is needed because every authentication
+     * scans all accounts.
      */
     private static final int MAX_ACCOUNTS_PER_KIND = 200;
 

@@ -8,9 +8,7 @@ import java.util.stream.Stream;
 
 /**
  * The users and API tokens that may access the cluster.
- *
- * @param version the number of changes applied so far. Of two {@code Accounts} instances, the newer
- *     has the higher version.
+ * @param version the number of changes applied so far
  */
 public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
     public static final Accounts EMPTY = new Accounts(0, List.of(), List.of());

@@ -13,9 +13,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Restricts which files and bridges a user may name in a VM spec, if the user's role covers only
- * some VMs. Without this restriction, the user could attach another VM's disk or see the traffic on
- * any bridge. Cluster images are available to all users.
+ * Restricts the files and bridges available to a user whose role covers only some VMs. Otherwise
+ * the user could attach another VM's disk or see the traffic on any bridge. Cluster images are
+ * available to all users.
  */
 public final class SpecPermissions {
     private SpecPermissions() {}

@@ -243,8 +243,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             SenderRole role,
             List<Alert> alerts) {
         var endedAt = outcome.map(_ -> tracked.endedAt().filter(now::isAfter).orElse(now));
-        // For an ended problem, STANDBY behaves like FOLLOWER and eventually discards the problem.
-        // If the problem were kept, this node could send a stale alert when it becomes the sender.
+        // A STANDBY node discards an ended problem, as a FOLLOWER does. Otherwise this node could
+        // send a stale alert when it becomes the sender.
         if (endedAt.isEmpty()
                 || !isDueOrPresumedSent(
                         endedAt.get().plus(SETTLE_DELAY),

@@ -23,7 +23,7 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
 
     public static final int MIN_CLUSTER_VERSION = 4;
 
-    /** All locks must fit into one message between nodes. */
+    /** Limits the number of locks, because they must all fit into one message between nodes. */
     private static final int MAX_LOCKS = 200;
 
     public BackupLocks {
@@ -34,10 +34,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
 
     /**
      * Acquires or renews a lock.
-     *
-     * @param id identifies the lock
      * @param forRemoval true if the holder is about to remove the backup; false to pin the backup
-     *     so that it cannot be removed
+     * against removal
      */
     public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval)
             implements Input {}
@@ -90,8 +88,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     }
 
     /**
-     * Returns the directories that are locked against removal. The result includes locks that have
-     * expired since the latest event.
+     * Returns the directories that are locked against removal. An expired lock still counts until
+     * the next event removes it.
      */
     public List<String> pinnedDirectories() {
         return locks.stream()

@@ -22,9 +22,9 @@ public record BackupMountCheck(
             "Mount the backup storage. If the change is intended, run one backup with --accept-mount";
 
     /**
-     * Compares the mount with that of earlier backups. The check also passes if the latest backup
-     * is still present, because the same storage can reappear under a new device name or address.
-     *
+     * Checks that the directory is on the same mount as during earlier backups. The check also
+     * passes if the latest backup is still present, because the same storage can reappear under a
+     * new device name or address.
      * @param latestBackupPerServer ordered from oldest to newest
      */
     public Optional<String> checkMountUnchanged(

@@ -26,8 +26,8 @@ public record BackupPlan(
         int failures) {
 
     /**
-     * How late a backup may be before it counts as missed. The limit is long because a backup may
-     * queue behind other backups and take hours.
+     * How long a backup may stay due before it needs attention. The time is long because a backup
+     * may queue behind other backups and take hours.
      */
     public static final Duration OVERDUE_AFTER = Duration.ofHours(12);
 
@@ -75,12 +75,11 @@ public record BackupPlan(
 
     /**
      * The result of one backup attempt. The times come from the scheduling node's clock. If they
-     * came from a lagging clock, the backup could appear to predate its scheduled time and would be
-     * due again at once.
-     *
+     * came from another node whose clock is behind, the backup could appear to predate its
+     * scheduled time and would be due again at once.
      * @param directory the location of the complete backup, or empty if the attempt failed
      * @param detail after a failure, the reason; after a success, the server's name and any
-     *     limitations of the backup
+     * limitations of the backup
      */
     public record BackupAttempt(
             @WireName("began") Instant startedAt,
@@ -138,7 +137,6 @@ public record BackupPlan(
         return backoffEnd.isBefore(nextScheduledRun) ? backoffEnd : nextScheduledRun;
     }
 
-    /** Returns whether the latest attempt failed or a backup is overdue. */
     public boolean needsAttention(Instant now) {
         return lastFailure.isPresent() || now.isAfter(dueAt(now).plus(OVERDUE_AFTER));
     }

@@ -19,9 +19,7 @@ public sealed interface BackupPlanInput {
 
     /**
      * Records the result of a scheduled backup.
-     *
-     * @param planCreatedAt identifies the plan that the backup ran under, see {@link
-     *     BackupPlan#createdAt}
+     * @param planCreatedAt identifies the plan that triggered the backup
      */
     @WireName("TellBackup")
     record RecordAttempt(
@@ -50,7 +48,10 @@ public sealed interface BackupPlanInput {
     record RemoveBackup(VmName vm, String vmId, String name, @WireName("folder") String directory)
             implements BackupPlanInput {}
 
-    /** Clears the results of a plan, so that a new VM of the same name does not inherit them. */
+    /**
+     * Restarts a plan and clears its results, so that a new VM of the same name does not inherit
+     * the old VM's results.
+     */
     record RestartSchedule(VmName vm, @WireName("planned") Instant planCreatedAt)
             implements BackupPlanInput {}
 }

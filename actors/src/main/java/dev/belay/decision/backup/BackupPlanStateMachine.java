@@ -18,9 +18,7 @@ import java.time.Instant;
  * middle of a backup, no result is recorded, and another node starts the backup again.
  */
 public final class BackupPlanStateMachine {
-    /**
-     * The number of plans is limited because all of them must fit into one message between nodes.
-     */
+    /** Limits the number of plans, because they must all fit into one message between nodes. */
     static final int MAX_PLANS = 200;
 
     private BackupPlanStateMachine() {}

@@ -13,8 +13,8 @@ public final class CompleteDiskCopies {
     private CompleteDiskCopies() {}
 
     /**
-     * Returns the copies. A copy on a second server (a mirror or lockstep secondary) comes first.
-     * If the VM runs on disks borrowed from its mirror, the copy on the VM's own server is omitted.
+     * Returns the complete copies, starting with the mirror's or lockstep secondary's. The
+     * primary's copy is omitted while the VM runs on its mirror's disks.
      */
     public static List<BackupJob.Disks> of(VmState.Present state) {
         return switch (state) {

@@ -84,10 +84,7 @@ public final class ClusterStateMachine {
         };
     }
 
-    /**
-     * Returns a reason to refuse the node if its lease terms (timing settings) differ from the
-     * cluster's.
-     */
+    /** Returns a reason to refuse the node if its lease settings differ from the cluster's. */
     public static Optional<String> leaseTermsMismatch(
             LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
         return clusterTerms.equals(nodeTerms)

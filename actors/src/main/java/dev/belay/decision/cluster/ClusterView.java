@@ -134,10 +134,7 @@ public record ClusterView(
         return withRelatedVms(updated);
     }
 
-    /**
-     * Counts the VMs on the server that share the given VM's anti-affinity group. The given VM
-     * itself is not counted.
-     */
+    /** Counts the other VMs on the server that share this VM's anti-affinity group. */
     public long antiAffinityConflicts(VmSpec vm, ServerName server) {
         var group = vm.placement().antiAffinityGroup();
         return group.isEmpty()
@@ -251,10 +248,6 @@ public record ClusterView(
             return live && reachable && !suspect;
         }
 
-        /**
-         * Returns the least healthy component that the VM uses, or empty if the VM uses no
-         * unhealthy component.
-         */
         public Optional<Component> worstUnhealthyComponent(VmSpec vm) {
             return components.stream()
                     .filter(Component::isUnhealthy)
@@ -268,6 +261,11 @@ public record ClusterView(
                     .max(Comparator.comparing(Component::health));
         }
 
+        /**
+         * Returns whether the VM depends on the component. {@code DISK} is the storage for VM
+         * files, {@code DRIVE} is a physical drive, and {@code PRESSURE} is Linux pressure stall
+         * information.
+         */
         private static boolean isUsedBy(Component component, VmSpec vm) {
             return switch (component.kind()) {
                 case DISK -> vm.disks().stream().anyMatch(disk -> disk.kind() != DiskKind.SHARED);

@@ -39,10 +39,6 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
                         : Stream.concat(otherUnresponsive, Stream.of(node)).toList());
     }
 
-    /**
-     * Returns false if losing the given node would leave no majority. Returns true for a node that
-     * does not vote or is already unresponsive.
-     */
     public boolean canAffordToLose(ServerName node) {
         return !voters.contains(node)
                 || unresponsive.contains(node)

@@ -263,8 +263,8 @@ public record Drill(
     }
 
     /**
-     * Records a VM's outcome as soon as the VM has recovered. If the VM does not recover, the final
-     * check records its outcome.
+     * Records a VM's outcome as soon as the VM has recovered, or at the latest when the isolation
+     * ends.
      */
     private VmResult measureIfSettled(
             VmResult vmResult, ObservedCluster cluster, boolean hasIsolationEnded) {
@@ -276,14 +276,13 @@ public record Drill(
     }
 
     /**
-     * Returns whether the VMs behaved as forecast. The result is always false if the drill ended
-     * without the server rejoining.
+     * Like {@link #vmsMatchedForecast}, but returns false if the drill ended without the server
+     * rejoining.
      */
     public boolean matchesForecast() {
         return stage != Stage.AWAY && vmsMatchedForecast();
     }
 
-    /** Returns whether the VMs behaved as forecast, regardless of whether the server rejoined. */
     public boolean vmsMatchedForecast() {
         return wasIsolationDetected && vmResults.stream().noneMatch(VmResult::deviatesFromForecast);
     }

@@ -17,9 +17,8 @@ public final class DrillSchedule {
 
     /**
      * Returns the server that this node should isolate now, if any. No drill starts during a
-     * software update or while automatic failover is disarmed. All nodes must also be online,
-     * healthy and out of maintenance, and their clocks must be correct.
-     *
+     * software update or while automatic failover is disarmed (turned off). All nodes must be
+     * online, healthy and out of maintenance, with correct clocks.
      * @param isUpdating whether the nodes run different versions
      */
     public static Optional<ServerName> serverToIsolate(
@@ -51,7 +50,10 @@ public final class DrillSchedule {
                                         && node.unhealthyComponents().isEmpty());
     }
 
-    /** The isolated server cannot observe the cluster, so another node must monitor its drill. */
+    /**
+     * Returns the node that starts and monitors the server's drill. The server cannot do that
+     * itself, because it cannot observe the cluster while it is isolated.
+     */
     private static Optional<ServerName> monitoringNode(ObservedCluster cluster, ServerName server) {
         return cluster.nodes().stream()
                 .map(ObservedNode::name)

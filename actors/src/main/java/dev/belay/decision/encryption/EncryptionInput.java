@@ -11,8 +11,8 @@ public sealed interface EncryptionInput {
     record SetEnabled(@WireName("on") boolean enabled) implements EncryptionInput {}
 
     /**
-     * Recovers from an offline node's loss of its private key: encryption is disabled, and the
-     * node's public key is removed. The other nodes then send plaintext to that node.
+     * Disables encryption and removes the public key of an offline node that has lost its private
+     * key. The other nodes then send plaintext to that node.
      */
     record ForgetKey(ServerName node) implements EncryptionInput {}
 

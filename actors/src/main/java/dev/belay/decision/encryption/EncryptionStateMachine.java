@@ -25,7 +25,7 @@ import java.util.stream.Stream;
  * <p>No node ever sends traffic that another node would reject. Plaintext ports close only after
  * all nodes encrypt. Nodes return to plaintext only after all those ports have reopened.
  *
- * <p>A request to renew a node's key stays pending until the node publishes its next key.
+ * <p>A key rotation stays pending until the node publishes its next key.
  */
 public final class EncryptionStateMachine {
     private static final Pattern KEY_PATTERN = Pattern.compile("[A-Za-z0-9+/]{43}=");

@@ -32,7 +32,7 @@ import java.util.stream.Stream;
 public final class MembershipStateMachine {
     public static final Duration TOKEN_LIFETIME = Duration.ofHours(1);
 
-    /** Limited because every node communicates with every other node. */
+    /** The cluster size is limited, because every node communicates with every other node. */
     public static final int MAX_NODES = 100;
 
     /** Expired tokens are kept so that error messages can distinguish them from unknown tokens. */

@@ -7,13 +7,7 @@ import dev.belay.model.ServerName;
 import java.util.Collection;
 import java.util.Optional;
 
-/**
- * Decides whether removing a node would endanger the quorum, data or a running VM.
- *
- * @param isOnlyVoter whether the node is the only Raft voter, and thus has the only copy of the
- *     cluster log
- * @param mayBeRunningVms whether any VM may be running on the node
- */
+/** Decides whether removing a node would endanger the quorum, data or a running VM. */
 public record NodeRemovalCheck(
         ServerName name,
         boolean isReachable,

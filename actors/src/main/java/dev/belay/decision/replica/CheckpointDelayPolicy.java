@@ -6,11 +6,10 @@ import java.time.Duration;
  * Chooses the delay between the periodic checkpoints of a lockstep VM. A checkpoint pauses the
  * guest while its state is copied from the primary to the secondary.
  *
- * <p>A network packet that only one of these replicas has produced is held until the next
- * checkpoint, which may take the whole delay. The VM's latency budget is the longest time that a
- * packet should be held. The delay normally equals this budget, because a shorter delay would only
- * add overhead. The delay exceeds the budget only if the guest would otherwise be paused more than
- * half of the time.
+ * <p>If the primary and the secondary do not both produce a network packet, it is held until the
+ * next checkpoint. The VM's latency budget is the longest time that a packet should be held. The
+ * delay normally equals this budget, because a shorter delay would only add overhead. It exceeds
+ * the budget only if the guest would otherwise be paused more than half of the time.
  */
 public final class CheckpointDelayPolicy {
     public static final int MIN_SAMPLE_SIZE = 4;

@@ -94,8 +94,8 @@ public sealed interface ReplicaCommand {
     record Terminate(ReplicaId replicaId, boolean kill) implements ReplicaCommand {}
 
     /**
-     * Checks a disk job. The entity receives {@code DiskJobFinished} unless the job is still
-     * running.
+     * Checks a disk job, such as a backup, and sends {@code DiskJobFinished} to the entity unless
+     * the job is running.
      */
     record CheckJob(DiskJob job) implements ReplicaCommand {}
 

@@ -14,10 +14,10 @@ import dev.belay.model.ReplicaId;
 import java.util.Optional;
 
 /**
- * State transitions for a replica (a VM's process on one server) whose local disks have become
- * outdated. The guest first borrows its mirror's disks, that is, uses them over the network. It
- * then migrates to the mirror's server (the disk lender). Neither step can be undone: the local
- * disks stay outdated, and a migrated guest never resumes here.
+ * State transitions for a replica (a VM's process on one server) whose local disks are outdated.
+ * The guest first borrows its mirror's disks, that is, uses them over the network. It then migrates
+ * to the mirror, which is now called the disk lender. Neither step can be undone: the local disks
+ * stay outdated, and a migrated guest never resumes here.
  */
 final class ReplicaDiskBorrowing {
     private ReplicaDiskBorrowing() {}
@@ -61,8 +61,8 @@ final class ReplicaDiskBorrowing {
     }
 
     /**
-     * Completes the switch to the mirror's disks. The local disks are then no longer used, so the
-     * recorded problem is cleared.
+     * Completes the switch to the mirror's disks. The local disks are then no longer used, so any
+     * problem recorded for this replica is cleared.
      */
     static Transition<ReplicaState, ReplicaCommand> onDisksBorrowed(
             ReplicaState state, Running running, ReplicaId mirror) {
@@ -142,7 +142,7 @@ final class ReplicaDiskBorrowing {
     }
 
     /**
-     * Runs on the disk lender. Reports that it could not prepare for the incoming guest. The lender
+     * Reports that this replica, the disk lender, could not prepare for the incoming guest. It
      * keeps serving the disks.
      */
     static Transition<ReplicaState, ReplicaCommand> onDiskLenderPrepareFailed(

@@ -11,9 +11,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An input to a replica's state machine. A replica is one VM's process on one server, and is
- * identified by a {@link ReplicaId}. An input is either a local event or a command from the VM's
- * entity (the cluster-wide actor that manages the VM).
+ * An input to the state machine of a replica (one VM's process on one server): either a local event
+ * or a command from the VM's supervisor.
  */
 public sealed interface ReplicaInput {
     ReplicaId replicaId();

@@ -57,15 +57,14 @@ public final class ReplicaPairing {
 
     // ---- Secondary side
 
-    /** Handles a prepare command for a secondary that is already running. */
     static Transition<ReplicaState, ReplicaCommand> onRepeatedPrepare(
             ReplicaState state, Running running, Prepare command) {
         if (!(running.role() instanceof Secondary(var primary, var address))
                 || !primary.equals(command.primary())) {
             return Transition.of(state);
         }
-        // Report the stored address if it was prepared for the same purpose (such as mirroring or
-        // migration). Otherwise, the hypervisor must prepare the secondary again.
+        // The stored address is valid only for the same purpose, such as mirroring or migration.
+        // Otherwise, prepare the secondary again.
         return Transition.of(
                 state,
                 address.filter(preparedAddress -> preparedAddress.purpose() == command.purpose())
@@ -206,7 +205,8 @@ public final class ReplicaPairing {
             return Transition.of(state);
         }
         if (!failure.rolledBack()) {
-            // The problem is reported on every query until the entity sends GoSolo.
+            // This failure is reported again each time the entity queries the replica, until the
+            // entity sends GoSolo.
             return onProblem(
                     state,
                     running.withRole(new Syncing(secondary, false)),

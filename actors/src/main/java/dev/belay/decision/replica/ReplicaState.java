@@ -50,11 +50,6 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
                 : Optional.empty();
     }
 
-    /**
-     * The local replica and its peer.
-     *
-     * @param isLocalPrimary whether the local replica is the primary
-     */
     public record ActivePair(ReplicaId local, ReplicaId peer, boolean isLocalPrimary) {}
 
     public sealed interface Phase {}
@@ -70,11 +65,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
     public record Starting(ReplicaId replicaId, Optional<StopReplica> pendingStop)
             implements Phase {}
 
-    /**
-     * The replica is running.
-     *
-     * @param problem a problem that is reported again whenever the entity asks
-     */
+    /** A running replica. Its {@code problem} is reported again whenever the entity asks. */
     public record Running(
             ReplicaId replicaId, String detail, Optional<VmInput> problem, PairRole role)
             implements Phase {

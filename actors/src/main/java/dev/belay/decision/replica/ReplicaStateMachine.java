@@ -47,7 +47,11 @@ import java.util.function.Function;
 public final class ReplicaStateMachine {
     private ReplicaStateMachine() {}
 
-    /** Returns the next state and the commands that this server must execute. */
+    /**
+     * Returns the transition for an input. A replica "goes solo" when it continues without its
+     * peer. It "borrows disks" when it runs on the disks of its mirror, which is then its disk
+     * lender.
+     */
     public static Transition<ReplicaState, ReplicaCommand> decide(
             ReplicaState state, ReplicaContext context, ReplicaInput input) {
         return switch (input) {
@@ -127,10 +131,7 @@ public final class ReplicaStateMachine {
         };
     }
 
-    /**
-     * Handles a command from the entity. These commands are idempotent, because the entity resends
-     * each of them until it gets a reply.
-     */
+    /** Commands must be idempotent, because the entity resends each one until it gets a reply. */
     private static Transition<ReplicaState, ReplicaCommand> onCommand(
             ReplicaState state, ReplicaContext context, VmAction.ReplicaCommand command) {
         var replicaId = command.replicaId();
@@ -211,8 +212,8 @@ public final class ReplicaStateMachine {
     }
 
     /**
-     * Calls the handler if the replica is running, and otherwise ignores the command. The entity
-     * finds out by polling that the replica is not running.
+     * Ignores the input unless the replica is running. No reply is needed otherwise, because the
+     * entity polls the replica's status.
      */
     private static Transition<ReplicaState, ReplicaCommand> ifRunning(
             ReplicaState state,
@@ -262,8 +263,8 @@ public final class ReplicaStateMachine {
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _
                     when !replicaId.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(state);
-            // Drop the command, because only one operation runs at a time. The entity resends it
-            // until it gets a reply.
+            // Drop the command, because only one operation runs at a time. The entity will resend
+            // it.
             case Starting _ -> Transition.of(state);
             case Stopping phase when phase.inProgress() -> Transition.of(state);
             case CleaningUp phase when phase.inProgress() -> Transition.of(state);
@@ -394,8 +395,7 @@ public final class ReplicaStateMachine {
                             replicaId,
                             state.withPhase(new Starting(phase.replicaId(), Optional.of(command))),
                             new ReplicaCommand.CancelCopy(phase.replicaId()));
-            // No action is needed, because a replica with a higher epoch is starting, and its start
-            // terminates all earlier replicas.
+            // The start of the newer replica terminates all earlier replicas anyway.
             case Starting _ -> Transition.of(state);
             case CleaningUp phase when !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
                     retryCleanup(state, phase);

@@ -8,14 +8,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Debounces one sensor's health readings of hardware components. It counts polls instead of time,
- * so that a paused machine does not report its components as failed.
+ * Debounces the hardware health readings from one sensor. It counts polls instead of time, so that
+ * a paused server does not report its components as failed.
  *
  * <p>Failures are reported quickly and recoveries slowly. An unhealthy component recovers after it
  * has been healthy or absent for {@value #RECOVERY_POLLS} consecutive polls. That number doubles
- * with each relapse. Readings of unknown health are ignored while a component is unhealthy.
- *
- * @param maxRecoveryPolls caps the number of polls that a recovery requires
+ * with each relapse, up to {@code maxRecoveryPolls}. Readings of unknown health are ignored while a
+ * component is unhealthy.
  */
 public record ComponentStateMachine(
         List<TrackedComponent> trackedComponents, long maxRecoveryPolls) {
@@ -135,12 +134,7 @@ public record ComponentStateMachine(
                 .findFirst();
     }
 
-    /**
-     * Applies a poll that timed out. If a disk's sensor keeps timing out, the disk itself counts as
-     * hung.
-     *
-     * @param consecutiveTimeouts the number of consecutive polls that timed out
-     */
+    /** If a disk's sensor keeps timing out, the disk itself counts as hung. */
     public ComponentStateMachine onSensorTimeout(int consecutiveTimeouts) {
         return new ComponentStateMachine(
                 trackedComponents.stream()

@@ -295,8 +295,7 @@ public final class IncarnationStateMachine {
         return Transition.of(
                 new CleaningUp(lastIncarnation, upTo, true),
                 new HoldLease(Incarnation.NONE),
-                // upTo == NONE means that this server is new to the cluster: the cluster's journal
-                // has no record of it.
+                // NONE means that the cluster has no record of this server.
                 new KillAllReplicas(upTo, upTo.equals(Incarnation.NONE)));
     }
 }

@@ -21,10 +21,8 @@ public sealed interface ServerAction {
     /**
      * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
      * then rejoin with the next incarnation.
-     *
-     * @param fenced whether {@code upTo} was fenced. If false, a node that is still admitted with
-     *     incarnation {@code upTo} may ignore this action. The action is then outdated, because the
-     *     entity sent it before receiving that node's join request
+     * @param fenced whether {@code upTo} was fenced. If false, a node that is currently admitted as
+     * {@code upTo} may ignore this action, because the action then predates the node's join request
      */
     record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced)
             implements ServerAction {}

@@ -36,9 +36,9 @@ final class ServerAdmission {
     }
 
     /**
-     * Readmits a server with its current incarnation. Lease terms that need a longer wait for
-     * expiry are stored before the server is notified of the admission. The server requests a lease
-     * only after that notification.
+     * Readmits a server with its current incarnation. If the server reports lease terms under which
+     * a lease takes longer to expire, those terms are stored before the server is notified, and so
+     * before it requests a lease.
      */
     static Decision<ServerEvent, ServerAction> readmit(
             Live state, Instant at, ServerInput.Join join) {
@@ -84,9 +84,9 @@ final class ServerAdmission {
         boolean rebooted = !join.bootId().equals(previous.bootId());
         boolean refersToPrevious = join.lastIncarnation().equals(previous.incarnation());
         if (!refersToPrevious || !join.cleanedUp()) {
-            // The last argument says whether the cleanup is mandatory. Any server that may keep its
-            // incarnation has been readmitted before this point. A server that still refers to the
-            // previous incarnation here must give it up, which requires the cleanup.
+            // If the last argument is true, the server cannot skip the cleanup. That includes a
+            // server that still uses the previous incarnation: this method is not called for a
+            // server that may keep its incarnation.
             return new Accepted<>(
                     List.of(),
                     List.of(

@@ -39,7 +39,7 @@ final class ServerDamping {
                 && lost.unreachableServerCount() * 2 > lost.totalServerCount();
     }
 
-    /** Records a failure, and quarantines the server if that reaches the threshold. */
+    /** Records a failure, and quarantines a server with too many recent failures. */
     static void recordFailure(
             FailureHistory failures,
             Instant at,
@@ -59,8 +59,8 @@ final class ServerDamping {
     }
 
     /**
-     * Failures do not expire during quarantine. Only the cool-down or an operator can end a
-     * quarantine.
+     * Failures do not expire during quarantine. A quarantine ends only at an operator's request, or
+     * when the server has stayed up for a full cool-down period.
      */
     static Decision<ServerEvent, ServerAction> onFailureExpired(
             Registered state, Instant at, long failureNumber) {
@@ -104,15 +104,14 @@ final class ServerDamping {
     }
 
     /**
-     * Validates an operator's confirmation that a server is powered off. The confirmation must
-     * refer to the server's current incarnation, and the server must not be responding.
+     * Validates an operator's confirmation that a server is powered off.
      *
      * <p>For a live or suspect server, a confirmation only starts fencing. If the operator is
      * wrong, the server's VMs stop, but no VM runs twice.
      *
-     * <p>Once the server is fenced by lease expiry, any confirmation, even the first, is trusted as
-     * proof that the server is off (safety.md 15). That proof also covers lockstep VMs, which can
-     * keep running without a lease. Such a VM can restart only on a server that has its disks.
+     * <p>Once the server is fenced by lease expiry, a single confirmation is trusted as proof that
+     * it is off (safety.md 15). That proof also covers lockstep VMs, which can keep running without
+     * a lease. Such a VM can restart only on a server that has its disks.
      */
     static Decision<ServerEvent, ServerAction> onConfirmOff(
             Registered state,

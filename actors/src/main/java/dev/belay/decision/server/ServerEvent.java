@@ -52,11 +52,7 @@ public sealed interface ServerEvent extends JournalEvent {
         }
     }
 
-    /**
-     * The server reported a change in its missing prerequisites.
-     *
-     * @param missingPrerequisites for each VM that the server now cannot start, the reason why
-     */
+    /** The reasons why the server cannot start certain VMs have changed. */
     @WireName("LacksChanged")
     record MissingPrerequisitesChanged(
             Instant at, @WireName("lacks") Map<VmName, String> missingPrerequisites)
@@ -130,7 +126,7 @@ public sealed interface ServerEvent extends JournalEvent {
     record FailureCounted(Instant at, @WireName("number") long failureNumber)
             implements ServerEvent {}
 
-    /** A failure has become too old to count toward quarantine. */
+    /** A failure has become too old to count toward quarantine (see {@link QuarantineBegan}). */
     @WireName("LossForgotten")
     record FailureForgotten(Instant at, @WireName("number") long failureNumber)
             implements ServerEvent {}
@@ -141,8 +137,7 @@ public sealed interface ServerEvent extends JournalEvent {
     record QuarantineEnded(Instant at, @WireName("why") String reason) implements ServerEvent {}
 
     /**
-     * Most servers, including this one, became unreachable at once. In that situation, the cluster
-     * does not fence this server.
+     * Fencing of the server is suspended, because most servers became unreachable at the same time.
      */
     @WireName("FreezeBegan")
     record FencingSuspended(

@@ -11,7 +11,7 @@ import dev.belay.model.ServerName;
 public final class ServerExplanation {
     private ServerExplanation() {}
 
-    /** Returns a clause that is meant to follow a prefix such as "server alpha:". */
+    /** Returns a clause to follow a prefix such as "server alpha:". */
     public static String quarantineReason(ServerName server) {
         return "it is quarantined after failing %d times within an hour. Until it stays up for the cool-down period or you release it (belay server release %s), it only accepts VMs that no other server can host"
                 .formatted(FailureHistory.QUARANTINE_THRESHOLD, server);
@@ -25,7 +25,7 @@ public final class ServerExplanation {
         return "server %s is in maintenance".formatted(server);
     }
 
-    /** Returns a clause that is meant to follow a prefix such as "server alpha:". */
+    /** Returns a clause to follow a prefix such as "server alpha:". */
     public static String unhealthyReason(Component component) {
         return "%s: %s".formatted(describeHealth(component), component.reason());
     }

@@ -67,11 +67,9 @@ public sealed interface ServerInput {
 
     /**
      * The server is not responding.
-     *
      * @param unreachableServerCount how many servers vanished at about the same time, including
-     *     this one and any that have only just returned
+     * this one and any that have only just returned
      * @param totalServerCount how many servers there were before they vanished
-     * @param failoverEnabled whether automatic failover is enabled
      * @param fencingFutile true if no VM would benefit from fencing; see {@link UnreachablePairs}
      * @param suspicionId a new, unique ID to use if the server is now marked as suspect
      */
@@ -102,8 +100,8 @@ public sealed interface ServerInput {
          */
         POWER_OFF_AFTER_LEASE_EXPIRY,
         /**
-         * Fence immediately, because the node process is dead or the configured silence limit was
-         * exceeded.
+         * Fence immediately, because the node process is dead or the server has been unresponsive
+         * for longer than {@code belay.fencing.after-silence}.
          */
         AT_ONCE
     }

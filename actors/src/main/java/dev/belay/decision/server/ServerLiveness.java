@@ -39,7 +39,7 @@ public record ServerLiveness(
     /** After a long partition, nodes take up to two minutes to reconnect. */
     public static final Duration REJOIN_TIMEOUT = Duration.ofSeconds(150);
 
-    /** A shorter gap counts as a slow response, not an outage. */
+    /** If probes go unanswered for less time than this, the server counts as slow, not as down. */
     private static final Duration MIN_OUTAGE = Duration.ofMillis(500);
 
     /** Allows for slow responses from a process that has just started. */
@@ -104,12 +104,7 @@ public record ServerLiveness(
 
         record Wait(String reason) implements Verdict {}
 
-        /**
-         * The server has failed.
-         *
-         * @param isProcessDead whether the node process counts as dead because connections to it
-         *     are refused
-         */
+        /** The node process counts as dead if connections to it are refused. */
         record Lost(String reason, boolean isProcessDead) implements Verdict {}
     }
 
@@ -125,10 +120,7 @@ public record ServerLiveness(
                 Optional.empty());
     }
 
-    /**
-     * Marks the server as having been up. This is needed if the server failed before this node took
-     * over its monitoring.
-     */
+    /** Sets {@code wasEverUp}, for a server that failed before this node began monitoring it. */
     public ServerLiveness markedAsSeenUp() {
         return new ServerLiveness(
                 true,
@@ -227,9 +219,9 @@ public record ServerLiveness(
                 max(respondingAgainAt.orElse(missingStart), lastStableAt.orElse(missingStart));
         var streakStart = max(missingStart, nodeProbes.startedAt().monotonic());
         return switch (nodeProbes.result()) {
-            // The long timeout does no harm while the server renews its lease, because the lease
-            // keeps the server's VMs running. If the renewals stop, MissingLeaseDetector reports
-            // the server before this timeout.
+            // The long REJOIN_TIMEOUT does no harm while the server renews its lease, because the
+            // lease keeps the server's VMs running. If the renewals stop, MissingLeaseDetector
+            // reports the server before this timeout.
             case ANSWERED ->
                     lostIfTimedOut(
                             hasElapsed(now, streakStart, REJOIN_TIMEOUT),

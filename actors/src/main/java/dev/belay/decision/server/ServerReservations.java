@@ -74,9 +74,9 @@ final class ServerReservations {
     }
 
     /**
-     * Returns the actions that notify the server that it is admitted. The actions also remind each
-     * VM's entity (its event-sourced actor) of the VM's reservation, in case a release message was
-     * lost. The entity then releases the reservation if the VM no longer needs it.
+     * Returns the actions that follow the server's admission to the cluster. They notify the
+     * server, and confirm each reservation again in case a release message was lost. Each VM's
+     * supervisor then releases its reservation if the VM no longer needs it.
      */
     static List<ServerAction> admissionActions(Live state) {
         var server = state.server();

@@ -26,10 +26,7 @@ public sealed interface ServerState {
 
         FailureHistory failures();
 
-        /**
-         * Returns the maintenance request, which is present while the server must be kept free of
-         * VMs.
-         */
+        /** Returns the request to keep the server free of VMs, if there is one. */
         Optional<Maintenance> maintenance();
 
         Registered withFailures(FailureHistory failures);
@@ -38,14 +35,13 @@ public sealed interface ServerState {
     }
 
     /**
-     * The server is admitted. Its lease (its permission to run VMs) is renewed, and VMs may be
-     * placed on it.
-     *
+     * The server is admitted to the cluster. Its lease (its permission to run VMs) is renewed, and
+     * VMs may be placed on it.
      * @param fencingSuspension present if the server is unresponsive but fencing is suspended
      * @param qemu empty until the server has reported on its QEMU
      * @param components the last reported hardware health, or empty before the first report
      * @param missingPrerequisites the VMs that the server would be unable to start, each with the
-     *     reported reason
+     * reported reason
      */
     record Live(
             Server server,
@@ -207,9 +203,8 @@ public sealed interface ServerState {
     /**
      * The server is unresponsive, and the cluster is waiting for the server's lease to expire. The
      * VMs stay assigned to the server, because it may still respond in time.
-     *
      * @param live the state to return to if the server responds
-     * @param suspicionId distinguishes this wait from earlier waits
+     * @param suspicionId distinguishes this suspicion from earlier suspicions of the same server
      */
     record Suspect(Live live, @WireName("number") long suspicionId, List<Evidence> evidence)
             implements Registered {
@@ -247,7 +242,6 @@ public sealed interface ServerState {
         }
     }
 
-    /** Returns the {@link Live} state, unwrapping it from {@link Suspect} if necessary. */
     static Optional<Live> asLive(ServerState state) {
         return switch (state) {
             case Live live -> Optional.of(live);
@@ -375,6 +369,6 @@ public sealed interface ServerState {
         }
     }
 
-    /** Memory reserved for one instance of a VM. The epoch identifies that instance. */
+    /** Memory reserved for the VM process with this epoch. */
     record Reservation(Epoch epoch, int memoryMiB) {}
 }

@@ -99,7 +99,7 @@ public final class ServerStateMachine {
         return switch (input) {
             // The boot ID must match too. If it does not, the current incarnation may have been
             // issued for a delayed join request from the previous boot. No running process holds
-            // such an incarnation, so the next case issues a new one.
+            // such an incarnation, so the case below issues a new incarnation.
             case ServerInput.Join join
                     when join.lastIncarnation().equals(server.incarnation())
                             && join.bootId().equals(server.bootId())
@@ -224,9 +224,8 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Calls the fence agent. The call is skipped for a server that is in maintenance and already
-     * evacuated. No VM is waiting for such a server to be fenced, and the operator does not want
-     * the server powered off.
+     * Skips a server that is in maintenance and already evacuated: no VM is waiting for it to be
+     * fenced, and the operator does not want it powered off.
      */
     private static void addFenceAgentCall(
             List<ServerAction> actions, Registered state, List<VmName> vms) {
@@ -399,10 +398,9 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Replies to a query about an incarnation from a VM's entity (its event-sourced actor).
-     *
-     * @param status the reply for the latest incarnation, or empty if that incarnation is live and
-     *     no reply is needed
+     * Sends an incarnation's status to the VM entity (event-sourced actor) that asked for it.
+     * @param status the reply for the latest incarnation, or empty if it is live and no reply is
+     * needed
      */
     static Decision<ServerEvent, ServerAction> replyWithStatus(
             Server server,

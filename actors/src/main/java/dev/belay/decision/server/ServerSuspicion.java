@@ -161,9 +161,9 @@ final class ServerSuspicion {
     }
 
     /**
-     * Restarts the cool-down timer of a quarantined server. The previous timer is ignored if it
-     * fires during the suspicion. A new timer normally starts when a server rejoins, but this
-     * server continues without rejoining.
+     * Restarts the cool-down timer that ends a server's quarantine, because that timer is ignored
+     * if it fires during a suspicion. Rejoining would restart it too, but this server continues
+     * without rejoining.
      */
     private static List<ServerAction> coolDownActions(Suspect state, boolean quarantined) {
         return quarantined

@@ -18,7 +18,10 @@ public sealed interface UplinkFailoverCommand {
     /** Prepares the local end of the tunnel while the request is pending. */
     record PrepareTunnel(UplinkFailover failover) implements UplinkFailoverCommand {}
 
-    /** Routes all guests of the bridge through the tunnel, including newly started guests. */
+    /**
+     * Routes the guests on the failed uplink's bridge through the tunnel, including guests that
+     * start later.
+     */
     record RerouteGuests(UplinkFailover failover) implements UplinkFailoverCommand {}
 
     /** Reconnects the guests to their local bridge. */

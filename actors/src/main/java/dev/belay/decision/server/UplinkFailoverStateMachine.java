@@ -36,7 +36,7 @@ import java.util.Set;
 public final class UplinkFailoverStateMachine {
     /**
      * The lender (the server whose uplink carries the traffic) counts as lost only after this many
-     * polls, so that late replies are tolerated.
+     * unanswered polls, so that late replies are tolerated.
      */
     private static final int MAX_UNANSWERED_POLLS = 3;
 
@@ -63,8 +63,8 @@ public final class UplinkFailoverStateMachine {
             case UplinkPolled poll when needsFailover(poll.uplink()) -> {
                 var next = requestFromNextServer(poll, Set.of());
                 // If the uplink has failed, the guests are offline. To shorten the outage, prepare
-                // the tunnel without waiting for the reply. Only this first request does so,
-                // because retries may continue for a long time.
+                // the tunnel without waiting for the other server's reply. Only this first request
+                // does so, because retries may continue for a long time.
                 yield poll.uplink().health() == Health.FAILED
                                 && next.state() instanceof Requesting(var request, _, _)
                                 && request.isPresent()
@@ -177,8 +177,8 @@ public final class UplinkFailoverStateMachine {
     }
 
     /**
-     * This check ignores whether the bridge has guests, because a guest briefly belongs to no
-     * bridge while it is being rerouted.
+     * Does not require guests on the bridge, because a guest briefly belongs to no bridge while it
+     * is being rerouted.
      */
     private static boolean isUnhealthyAndCanFailOver(Uplink uplink) {
         return (uplink.health() == Health.FAILED || uplink.health() == Health.DEGRADED)
@@ -210,8 +210,8 @@ public final class UplinkFailoverStateMachine {
     }
 
     /**
-     * Builds the request. If the local uplink has failed, any other uplink will do. If it is only
-     * degraded, the other server must be able to reach the gateway.
+     * Builds the request to use another server's uplink. If the local uplink has failed, any other
+     * uplink will do. If it is only degraded, the other server must be able to reach the gateway.
      */
     private static RequestUplink uplinkRequest(UplinkFailover failover, Uplink uplink) {
         return new RequestUplink(failover, uplink.health() == Health.DEGRADED);

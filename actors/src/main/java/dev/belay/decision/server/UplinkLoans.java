@@ -65,9 +65,8 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
 
     /**
      * Ends the uplink's expired loans. If the uplink can no longer be lent, ends all of its loans.
-     *
-     * @param periodic true for the once-per-second poll, and false for a check that an event
-     *     triggered. Only periodic polls count toward expiry.
+     * @param periodic whether this is the regular poll that runs every second. Extra polls do not
+     * count toward expiry.
      */
     public Transition<UplinkLoans, UplinkFailoverCommand> onPoll(Uplink uplink, boolean periodic) {
         var updatedLoans = new HashMap<>(pollsSinceRenewal);

@@ -75,9 +75,7 @@ public final class FailureForecaster {
     }
 
     /**
-     * Returns the forecast for the failure of the given node.
-     *
-     * @param now wall-clock time, which does not affect any decision
+     * Forecasts the node's failure. The wall-clock time {@code now} does not affect any decision.
      */
     public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant now) {
         var quorum = cluster.view().quorum();
@@ -282,7 +280,10 @@ public final class FailureForecaster {
                         : "");
     }
 
-    /** Returns the VM's state after the servers have completed all pending commands. */
+    /**
+     * Returns the VM's state after the servers have completed all pending commands. A pair "goes
+     * solo" when one member, the winner, continues without the other.
+     */
     private VmState simulateServerReplies(VmState state) {
         var next = state;
         if (next instanceof Placing placing) {
@@ -342,9 +343,8 @@ public final class FailureForecaster {
     }
 
     /**
-     * Returns the duration of the cluster's longest unplanned failover to another server.
-     *
-     * @param forLockstepVms true to consider only lockstep VMs, false to consider only other VMs
+     * Returns the duration of the longest unplanned failover to another server, among either the
+     * lockstep VMs or all other VMs.
      */
     private static Optional<Long> longestFailoverMs(
             ObservedCluster cluster, boolean forLockstepVms) {

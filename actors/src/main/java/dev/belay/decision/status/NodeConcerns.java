@@ -60,8 +60,8 @@ final class NodeConcerns {
     }
 
     /**
-     * Adds a cause unless the node is up. The status {@code UNREACHABLE} is urgent while automatic
-     * failover is disarmed, because the server's VMs then do not fail over.
+     * Adds a cause unless the node is up. {@code UNREACHABLE} is urgent while automatic failover is
+     * turned off ("disarmed"), because the server's VMs then do not fail over.
      */
     private void checkStatus(ClusterView view) {
         var name = node.name();

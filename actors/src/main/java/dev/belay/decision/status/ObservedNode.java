@@ -79,7 +79,7 @@ public record ObservedNode(
                 .toList();
     }
 
-    /** Returns when the current status began, if the journal records that. */
+    /** Returns when the current status began, if the cluster log records that. */
     Optional<Instant> statusSince() {
         return switch (state) {
             case ServerState.Unknown _ -> Optional.empty();

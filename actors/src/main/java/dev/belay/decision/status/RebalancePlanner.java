@@ -132,8 +132,8 @@ public final class RebalancePlanner {
     }
 
     /**
-     * Returns a notice for the operator if VMs share a server despite their anti-affinity and a
-     * better server is available.
+     * Returns a notice for the operator if VMs violate their anti-affinity although a better server
+     * is available.
      */
     static Optional<Concern> antiAffinityConcern(ObservedCluster cluster) {
         var view = cluster.view();

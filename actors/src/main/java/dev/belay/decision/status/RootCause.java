@@ -136,8 +136,7 @@ record RootCause(
     }
 
     /**
-     * Returns the names of the VMs that are down. If {@code isDown} is false, returns the VMs
-     * that are not down instead.
+     * Returns the names of the VMs that are down, or of all the others if {@code isDown} is false.
      */
     static List<VmName> vmNamesWithDownStatus(
             List<Present> vms, Map<VmName, VmCondition> conditions, boolean isDown) {

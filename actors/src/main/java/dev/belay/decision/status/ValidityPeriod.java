@@ -18,14 +18,13 @@ public record ValidityPeriod(Instant start, Instant end) {
     private static final Duration WARNING_PERIOD = Duration.ofDays(14);
 
     /**
-     * A token with at most this lifetime is deliberately temporary, so its expiry needs no
-     * attention.
+     * A token with at most this lifetime is deliberately temporary, so its expiry is not urgent.
      */
     private static final Duration SHORT_LIFETIME = Duration.ofDays(1);
 
     /**
-     * Returns the token's expiry warning, if it is due. The warning stops being urgent two weeks
-     * after the expiry.
+     * Returns a warning if the named token expires soon or has expired. The warning stops being
+     * urgent two weeks after the expiry.
      */
     public Optional<Concern> tokenExpiryConcern(String name, Instant now) {
         boolean isUrgent =

@@ -117,6 +117,7 @@ final class VmConcerns {
         };
     }
 
+    /** GoingSolo means that a pair member is dropping its peer. */
     private static Urgency urgency(Present state) {
         var vm = state.vm();
         return switch (state) {
@@ -134,8 +135,7 @@ final class VmConcerns {
                     Pairing _,
                     Syncing _ ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
-            // The user chose a local disk, which pins the VM to its server. The lack of protection
-            // is intended.
+            // The user chose a local disk, so the lack of protection is intended.
             case Running _ when vm.spec().isPinnedByLocalDisk() && vm.problem().isEmpty() ->
                     Urgency.NONE;
             case Running _

@@ -17,7 +17,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 
-/** A VM's overall status, shared by the web UI, the command line and the metrics. */
+/** A VM's overall status in the web console, the CLI and the metrics. */
 public enum VmCondition {
     /** The VM is stopped on purpose. */
     OFF,
@@ -68,8 +68,8 @@ public enum VmCondition {
     }
 
     /**
-     * Relies on the declaration order: the VM runs in {@link #UNPROTECTED} and all later
-     * conditions.
+     * Returns whether the VM is known to be running. This relies on the declaration order: the VM
+     * runs in {@link #UNPROTECTED} and all later conditions.
      */
     public boolean isUp() {
         return compareTo(UNPROTECTED) >= 0;

@@ -87,13 +87,9 @@ public final class RestartRules {
                         .formatted(self));
     }
 
-    /**
-     * Returns a warning if this node is the only voter, because VMs may then pause during the
-     * restart.
-     */
     public static Optional<String> singleVoterWarning(List<Node> nodes, String self) {
-        // Count the voters, because nodes of the previous release do not report whether they are
-        // needed for quorum.
+        // Count the voters instead of using neededForQuorum, because nodes of the previous release
+        // do not report whether they are needed for quorum.
         return voters(nodes).equals(List.of(self))
                 ? Optional.of(
                         "%s is the only voting node, so VMs may pause for a few seconds while it restarts. A three-node cluster avoids this."

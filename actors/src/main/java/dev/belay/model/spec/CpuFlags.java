@@ -39,7 +39,6 @@ public final class CpuFlags {
         return vendor.equals("GenuineIntel") ? INTEL_MITIGATIONS : AMD_MITIGATIONS;
     }
 
-    /** Returns whether Belay may add the flag without an explicit request. */
     public static boolean mayBeAddedAutomatically(String flag) {
         return !OPT_IN.contains(flag);
     }

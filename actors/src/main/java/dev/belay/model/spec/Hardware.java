@@ -69,8 +69,8 @@ public record Hardware(
      */
     public Hardware resolve(Hardware base, Hardware generated) {
         return new Hardware(
-                        // Keep an existing CPU level. A generated level depends on which servers
-                        // are up, so it could be lower than the existing level.
+                        // Keep an existing CPU level. The level in "generated" depends on which
+                        // servers are up, so it could be lower.
                         resolveValue(
                                 cpu,
                                 base.cpu

@@ -34,7 +34,7 @@ class PeerClockMonitorTest {
                 new NodeDirectory(BRAVO.name(), List.of(BRAVO)), port, localCountdown);
     }
 
-    /** The number 3 identifies the disarm period. */
+    /** The argument 3 is an arbitrary ID for the period during which failover is suspended. */
     @Test
     void copiesRemainingDisarmTimeFromPeer() throws IOException {
         var peerCountdown = new DisarmCountdown();
@@ -76,7 +76,7 @@ class PeerClockMonitorTest {
 
             socket.close();
 
-            // An accept call that was already pending may still serve one more connection.
+            // A pending accept call may serve one more connection.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         monitor.poll(BRAVO);

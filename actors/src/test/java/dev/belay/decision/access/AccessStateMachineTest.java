@@ -107,7 +107,7 @@ class AccessStateMachineTest {
         assertThat(submit(new AccessInput.RemoveUser("ada"))).hasValue(Reason.NOT_FOUND);
     }
 
-    /** Otherwise removing the last user would open the cluster to everyone. */
+    /** Removing the last user must not open the cluster to everyone. */
     @Test
     void requiresAuthenticationEvenAfterLastUserIsRemoved() {
         addUserAda();
@@ -118,8 +118,9 @@ class AccessStateMachineTest {
     }
 
     /**
-     * Without a limit, unused sessions would pile up, because closing a browser does not log the
-     * user out. The test expects ten sessions for the phone and one for the laptop.
+     * Sessions are limited per device, because closing a browser does not log the user out and
+     * unused sessions would pile up. The test expects ten sessions for the phone and one for the
+     * laptop.
      */
     @Test
     void keepsOnlyNewestSessionsPerDevice() {

@@ -17,9 +17,9 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests what happens to an alert when its problem is no longer reported. The alert is RESOLVED if
- * the problem was fixed, and CLOSED if its subject no longer exists. An empty outcome means that
- * the alert stays open.
+ * Tests what happens to an alert when its problem ({@link Concern}) is no longer reported. The
+ * alert is RESOLVED if the problem was fixed, and CLOSED if the affected VM, node or schedule no
+ * longer exists. If {@link #outcome} returns empty, the alert stays open.
  */
 class AlertResolutionTest {
     private static final ServerName ALPHA = new ServerName("alpha");

@@ -14,8 +14,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests when a {@link Concern} (a problem in the cluster) causes an alert. Every node tracks the
- * concerns, but only one node at a time sends alerts. That node is the sender.
+ * Tests when a {@link Concern} (a problem in the cluster) causes an alert. Only one node, the
+ * sender, sends alerts. A FOLLOWER assumes that due alerts were sent; a STANDBY does not.
  */
 class AlertTrackerTest {
     private static final Instant START = Instant.parse("2026-12-23T03:00:00Z");

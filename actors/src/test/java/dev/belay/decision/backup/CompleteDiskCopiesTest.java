@@ -40,7 +40,6 @@ class CompleteDiskCopiesTest {
                 .containsExactly(new BackupJob.DisksInUse(PRIMARY));
     }
 
-    /** A backup of a partially synced copy would be incomplete. */
     @Test
     void offersNoCopyDuringSync() {
         var syncing = new VmState.Syncing(VM, PRIMARY, SECONDARY, SyncStage.DISKS, 40);

@@ -22,8 +22,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Tests the two cluster-wide settings: whether automatic failover is enabled (armed), and the
  * timing of server leases (the lease terms). An operator can disarm failover for a limited period.
- * These periods are numbered from 1. Proposed lease terms replace existing terms only if the
- * proposal's boolean argument is true.
+ * These periods are numbered from 1. The second argument of {@code ProposeLeaseTerms} says whether
+ * to replace existing terms.
  */
 class ClusterStateMachineTest {
     private static final Duration HALF_HOUR = Duration.ofMinutes(30);
@@ -94,8 +94,8 @@ class ClusterStateMachineTest {
     }
 
     /**
-     * Another node may take over the countdown. If that node's clock is behind, the elapsed time
-     * can be negative.
+     * Another node may take over timing a disarm period. If that node's clock is behind, the
+     * elapsed time can be negative.
      */
     @ParameterizedTest(name = "{0} after disarming: {1} remaining")
     @CsvSource({

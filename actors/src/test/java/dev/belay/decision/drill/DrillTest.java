@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests failover drills. A drill isolates a server (stage {@code CUT}), waits for it to rejoin
- * ({@code RETURNING}) and then ends ({@code BACK}). It compares each VM's actual outcome with the
- * forecast.
+ * ({@code RETURNING}) and then ends ({@code BACK}). It compares what happened to each VM with a
+ * forecast made before the drill.
  *
  * <p>The two flags of {@link Drill#update} are {@code isReconnected} and {@code isTimedOut}.
  */

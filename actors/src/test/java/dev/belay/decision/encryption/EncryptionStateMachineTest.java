@@ -115,8 +115,8 @@ class EncryptionStateMachineTest {
     }
 
     /**
-     * While the plaintext ports are open, some node may still lack WireGuard. A new node needs
-     * plaintext to reach such a node.
+     * While the plaintext ports are open, a new node may need plaintext to reach a node that lacks
+     * WireGuard.
      */
     @Test
     void newNodeStartsEncryptedOnlyIfPlaintextPortsAreClosed() {

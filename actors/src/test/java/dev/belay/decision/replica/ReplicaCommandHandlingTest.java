@@ -46,9 +46,10 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests how a replica (one VM's process on a server) handles each command in each phase. Each new
- * replica of a VM gets a higher epoch. The replica under test is {@code ALPHA_REPLICA}, with epoch
- * 7. A server persists an epoch floor, and never starts a replica at or below it. {@code
- * NotifyEntity} sends a report to the VM's supervisor.
+ * replica of a VM gets a higher epoch; {@code ALPHA_REPLICA} has epoch 7. A server stores an epoch
+ * floor for each VM, and starts only replicas with a higher epoch. Going solo means continuing
+ * without the replica on the other server (the peer). {@code NotifyEntity} reports to the VM's
+ * supervisor.
  */
 class ReplicaCommandHandlingTest {
     private static final ReplicaId OLDER_REPLICA = replicaIdWithEpoch(EPOCH_6);

@@ -378,9 +378,9 @@ class ReplicaStateMachineTest {
     }
 
     /**
-     * The failed sync may have left the guest paused. The guest resumes only when the primary goes
-     * solo. The lost-peer report leads to that step, so the report is repeated until the primary
-     * has gone solo.
+     * After a failed sync, the guest may stay paused until the primary goes solo. The {@code
+     * PeerLost} report triggers that step, so the report is repeated until the primary has gone
+     * solo.
      */
     @Test
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {

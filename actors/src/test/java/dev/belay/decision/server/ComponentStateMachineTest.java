@@ -11,8 +11,7 @@ import org.junit.jupiter.api.Test;
 /** Tests how sensor readings change the reported health of a hardware component. */
 class ComponentStateMachineTest {
     /**
-     * The number of consecutive healthy readings that a component needs to recover from its first
-     * failure.
+     * After its first failure, a component recovers after this many consecutive healthy readings.
      */
     private static final int RECOVERY_POLLS = ComponentStateMachine.RECOVERY_POLLS;
 

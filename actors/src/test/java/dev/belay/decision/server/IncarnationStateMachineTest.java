@@ -223,10 +223,7 @@ class IncarnationStateMachineTest {
                 .isEqualTo(new CleaningUp(INCARNATION_2, INCARNATION_3, true));
     }
 
-    /**
-     * The command is late: the incarnation has already been cleaned up, or has been readmitted
-     * since.
-     */
+    /** A cleanup command is stale if its incarnation has already been cleaned up or readmitted. */
     @Test
     void ignoresStaleCleanupCommand() {
         assertIgnored(

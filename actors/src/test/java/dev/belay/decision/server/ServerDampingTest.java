@@ -208,8 +208,8 @@ class ServerDampingTest {
         }
 
         /**
-         * The cooldown normally starts when a server rejoins. A server that was only suspected of
-         * failure never has to rejoin, so its cooldown must start when it responds again.
+         * A server that was only suspected of failure never rejoins, so its cooldown must start
+         * when it responds again.
          */
         @Test
         void beginsAfterRepeatedSuspicions() {
@@ -245,10 +245,7 @@ class ServerDampingTest {
             assertThat(failureHistory()).isEqualTo(new FailureHistory(3, List.of(2L, 3L), false));
         }
 
-        /**
-         * A reboot goes undetected in a cluster-wide power failure, because no node is up to notice
-         * it.
-         */
+        /** In a cluster-wide power failure, no node is up to detect that a server has rebooted. */
         @Test
         void undetectedRebootDoesNotCountAsFailure() {
             for (int round = 0; round < 5; round++) {

@@ -87,8 +87,8 @@ public final class ServerDecisionInvariants {
     }
 
     /**
-     * A server can supply its own proof by reporting that it runs no VMs. It does so with {@code
-     * SignedOff}, or by joining with {@code cleanedUp} set.
+     * A server supplies its own proof by reporting that it runs no VMs, either at shutdown ({@code
+     * SignedOff}) or when it joins.
      */
     private static boolean isFencingProof(ServerInput input, Incarnation incarnation) {
         return switch (input) {

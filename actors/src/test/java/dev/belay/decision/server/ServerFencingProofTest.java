@@ -39,8 +39,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests fencing proofs and the storage of a server's status reports. A server gets a new
- * incarnation each time it is admitted to the cluster. A fencing proof shows that one incarnation
- * no longer runs any VM. The server under test is in incarnation 2, with the boot ID "boot-b".
+ * incarnation at each admission. A fencing proof shows that one incarnation no longer runs any VM;
+ * the kind PERSON is an operator's confirmation. The server under test is in incarnation 2, with
+ * the boot ID "boot-b".
  */
 class ServerFencingProofTest {
     private static final ServerInput AGENT_CONFIRMED_OFF =

@@ -19,9 +19,9 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Tests when a server is declared lost. The inputs are cluster heartbeats and the results of
- * probing two ports: the port of the Belay node process, and the port of the replicas (VM
- * processes).
+ * Tests when a server is declared lost, based on cluster heartbeats and on probes of two ports. The
+ * server's node process listens on one port, and the watchdogs of its VMs listen on the other.
+ * SILENT means no response.
  */
 class ServerLivenessTest {
     /**

@@ -205,10 +205,6 @@ public class ServerStateMachineTest {
                     .isInstanceOf(Fenced.class);
         }
 
-        /**
-         * The fence agent's proof stays valid, because a reboot or a confirmed cleanup does not
-         * contradict it.
-         */
         @Test
         void rejoinAfterRebootOrCleanupDoesNotVoidProof() {
             assertThat(decide(FENCED_BY_AGENT, joinRequest("boot-c", INCARNATION_2, false)))
@@ -433,8 +429,8 @@ public class ServerStateMachineTest {
     }
 
     /**
-     * The wait uses the lease duration and margin that were recorded for the lost server, because
-     * the waiting node's own lease may be shorter.
+     * Tests how long a node waits for a lost server's lease to expire. It uses the lease terms
+     * (duration and margin) recorded for that server, because its own lease may be shorter.
      */
     @Nested
     class LeaseExpiryWait {
@@ -642,6 +638,7 @@ public class ServerStateMachineTest {
         }
     }
 
+    /** A server "signs off" when it shuts down gracefully. */
     @Test
     void gracefulShutdownFencesWithoutWaitingForLeaseExpiry() {
         var fenced =

@@ -28,7 +28,7 @@ class StartQueueTest {
     private Duration now = Duration.ofHours(1);
     private StartQueue queue = StartQueue.withConcurrencyLimit(1);
 
-    /** Returns a start command in epoch 7. A higher number means a higher priority. */
+    /** A higher number means a higher priority. */
     private static StartReplica startCommand(String vm, int priority) {
         return startCommand(vm, priority, 7);
     }

@@ -33,10 +33,7 @@ class UplinkFailoverStateMachineTest {
     private List<UplinkFailoverCommand> commands = List.of();
     private List<ServerName> otherServers = List.of(BRAVO, CHARLIE);
 
-    /**
-     * Each poll offers a new tunnel ID, so a tunnel's ID is the number of the poll that requested
-     * it.
-     */
+    /** Each poll supplies the next tunnel ID, so a tunnel requested by the nth poll has ID n. */
     private int lastTunnelId;
 
     private void submit(UplinkFailoverInput input) {

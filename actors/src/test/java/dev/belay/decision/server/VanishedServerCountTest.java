@@ -129,7 +129,6 @@ class VanishedServerCountTest {
         assertThat(countWithBeta(afterOutage(50, 99))).isEqualTo(new VanishedServerCount(1, 3));
     }
 
-    /** Returns the count, given that alpha has been unreachable since second 80. */
     private static VanishedServerCount countWithBeta(ServerLiveness beta) {
         return countWithBeta(80, beta);
     }

@@ -40,7 +40,7 @@ class DegradedHealthTest {
                 .isEqualTo(Health.HEALTHY);
     }
 
-    /** Lockstep slows IPv6 greatly, so the summary lists a problem for such a guest. */
+    /** Lockstep slows IPv6 greatly, so the operator gets a warning (a concern). */
     @Test
     void ipv6OnlyGuestInLockstepNeedsAttention() {
         assertThat(healthWithGuestAddresses("fd00::7").concerns())

@@ -83,7 +83,6 @@ public final class ObservedClusterBuilder {
                 replicaId(spec, EPOCH_7, server));
     }
 
-    /** Returns a running VM whose disk is mirrored to another server. */
     public static Present mirroredVm(String name, ServerName server, ServerName mirrorServer) {
         var spec = Samples.spec(new VmName(name), DiskKind.MIRRORED);
         var vm =

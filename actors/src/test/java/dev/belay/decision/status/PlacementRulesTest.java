@@ -98,10 +98,7 @@ class PlacementRulesTest {
         assertThat(forecast.explanation()).contains("belay spread");
     }
 
-    /**
-     * Despite its name, {@code PriorityWaitElapsed} also signals that the wait for a dependency has
-     * timed out.
-     */
+    /** {@code PriorityWaitElapsed} also signals that the wait for a dependency has timed out. */
     @Test
     void vmWaitsUntilDependencyHasBootedOrWaitTimesOut() {
         var waiting = new VmState.Waiting(vmRequestedToRun(APP_DEPENDING_ON_DB), List.of());

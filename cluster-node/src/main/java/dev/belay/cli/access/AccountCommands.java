@@ -133,7 +133,6 @@ public final class AccountCommands {
                             .formatted(invitation.path("api").asText()));
         }
 
-        /** Returns the node's URL, omitting the scheme if it is HTTPS. */
         private static String shortAddress(JsonNode invitation) {
             var apiUrl = URI.create(invitation.path("api").asText());
             return "https".equals(apiUrl.getScheme())

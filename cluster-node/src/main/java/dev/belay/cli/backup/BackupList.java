@@ -27,7 +27,6 @@ public record BackupList(Session session) {
         }
     }
 
-    /** Returns the backups and snapshots of deleted VMs, optionally filtered by VM name. */
     public List<ObjectNode> listForDeletedVms(Optional<String> vmName) throws InterruptedException {
         var rows = new ArrayList<ObjectNode>();
         for (var vm : deletedVms(vmName)) {

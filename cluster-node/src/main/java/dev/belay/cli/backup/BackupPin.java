@@ -11,7 +11,7 @@ import java.util.UUID;
 
 /**
  * Prevents a backup from being deleted, manually or by the retention policy, while a command reads
- * it. The pin is renewed periodically until it is closed.
+ * it. This reservation, or "pin", is renewed periodically until it is closed.
  */
 public final class BackupPin implements AutoCloseable {
     private final Session session;

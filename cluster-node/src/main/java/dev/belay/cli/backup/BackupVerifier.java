@@ -92,8 +92,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
     }
 
     /**
-     * Returns a message that points the user to the newest backup of the same VM and cluster in
-     * which verification finds no damage. That backup may have no checksums.
+     * Returns a hint that names the newest undamaged backup of the same VM and cluster. A backup
+     * without checksums can qualify.
      */
     public String lastGoodBackupHint(BackupDirectory damaged) {
         var clusterId = damaged.origin().map(BackupManifest.Origin::clusterId);
@@ -112,8 +112,9 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                                         other.origin()
                                                 .map(origin -> origin.vmId() + origin.series())
                                                 .orElse("")));
-        // Find the newest backup of each series by sequence number. Then compare those backups by
-        // time, because sequence numbers are not comparable across series.
+        // Find the newest backup of each series (such as the daily backups) by sequence number.
+        // Then compare those backups by time, because sequence numbers are not comparable across
+        // series.
         Comparator<BackupDirectory> byTime =
                 Comparator.comparing(
                         backup -> backup.manifest().map(BackupManifest::created).orElse(""));

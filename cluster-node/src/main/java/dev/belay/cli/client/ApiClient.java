@@ -60,8 +60,8 @@ public final class ApiClient implements AutoCloseable {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(40);
 
     /**
-     * Used for streaming responses, which a timeout would cut off. Since JDK 26, the request
-     * timeout also covers receiving the response body.
+     * Used for streaming responses, because since JDK 26 the request timeout also covers the body
+     * and would cut them off.
      */
     static final Duration NO_TIMEOUT = Duration.ZERO;
 
@@ -220,7 +220,6 @@ public final class ApiClient implements AutoCloseable {
                                 BodyHandlers.ofString())));
     }
 
-    /** The description of a new session, and the token that authenticates its requests. */
     public record LoginResult(JsonNode body, String sessionToken) {}
 
     /** Exchanges credentials for a session token, which the API returns as a cookie. */
@@ -367,11 +366,10 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /**
-     * Tries the nodes in order until one responds. A GET also moves on after a stale response or a
-     * "busy" error. If no node does better, the stale response is preferred.
-     *
+     * Tries the nodes in order until one responds. For a GET, also tries the next node if a node is
+     * busy or returns stale data. If no node does better, stale data is preferred to a "busy"
+     * error.
      * @param failures collects the nodes that did not respond, with the reason
-     * @return the response, or empty if no node responded
      */
     private <T> Optional<HttpResponse<T>> tryEachNode(
             String method,
@@ -387,8 +385,7 @@ public final class ApiClient implements AutoCloseable {
                 var uri = URI.create(url(node, path));
                 var response =
                         exchange(buildRequest(uri, method, content, timeout, token), handler);
-                // A node without a quorum returns an error or stale data, so try another node. Only
-                // GET requests are retried.
+                // A node without a quorum returns an error or stale data.
                 boolean isAuthoritative =
                         !BUSY_STATUSES.contains(response.statusCode()) && isUpToDate(response);
                 if (isAuthoritative || !method.equals("GET")) {

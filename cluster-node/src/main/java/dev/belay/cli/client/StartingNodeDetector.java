@@ -17,7 +17,6 @@ import java.util.regex.Pattern;
  * node takes several seconds to open its API port.
  */
 final class StartingNodeDetector {
-    /** A node process older than this no longer counts as starting. */
     static final Duration MAX_STARTUP_TIME = Duration.ofSeconds(30);
 
     /** Matches both the launcher script and the JVM that replaces it. */

@@ -31,12 +31,10 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
         out.flush();
     }
 
-    /** Behaves like {@link #print}, with a single line as the text output. */
     public void printSummary(ApiClient.Response response, Supplier<String> line) {
         print(response, () -> println(line.get()));
     }
 
-    /** Behaves like {@link #print}, with a table of the response's elements as the text output. */
     public void printTable(ApiClient.Response response, String... columns) {
         print(response, () -> TextTable.print(out, response.body(), columns));
     }

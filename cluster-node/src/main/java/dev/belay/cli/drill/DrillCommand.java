@@ -123,8 +123,8 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
     }
 
     /**
-     * Polls until the drill ends. Only the node that started the drill knows its stage. If a
-     * response has no stage, this method switches to the next node.
+     * Polls until the drill ends. Only the node that started the drill reports the drill's stage.
+     * If a response has no stage, this method switches to the next node.
      */
     private static Response awaitCompletion(Session session, String path, Response initialStatus)
             throws InterruptedException {

@@ -18,9 +18,8 @@ import java.util.StringJoiner;
 
 /**
  * Waits until all VMs have left a server that is entering maintenance mode, and reports their
- * progress on stderr. The queried node may lag behind, so its responses are ignored until they
- * reflect the maintenance request.
- *
+ * progress on stderr. The node that the CLI polls may lag behind the cluster, so its responses are
+ * ignored until they reflect the maintenance request.
  * @param serverPath the server's API path
  * @param restartVms whether the request allows VMs to be restarted on other servers
  */

@@ -93,7 +93,6 @@ public final class ServerCommand extends ApiCommand {
                                 .formatted(String.join(", ", nodesWithoutAuth)));
     }
 
-    /** Returns a warning for each pair of nodes that cannot reach each other. */
     private static List<String> partitionWarnings(JsonNode nodes) {
         return nodes.valueStream()
                 .flatMap(node -> {
@@ -187,8 +186,8 @@ public final class ServerCommand extends ApiCommand {
     }
 
     /**
-     * Returns the node's details with the {@code components} array converted to an object, because
-     * {@link TextTable#printFields} spreads only objects over several lines.
+     * Converts the {@code components} array to an object, because {@link TextTable#printFields}
+     * prints an object on several lines but an array on a single line.
      */
     private static JsonNode withComponentsAsObject(JsonNode node) {
         var components = ApiClient.MAPPER.createObjectNode();

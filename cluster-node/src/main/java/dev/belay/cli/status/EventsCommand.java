@@ -131,7 +131,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
         return OptionalLong.of(entry.path("offset").asLong() + 1);
     }
 
-    /** Formats an audit event, as in "Stop by ada from 10.0.8.4, login laptop". */
+    /** Returns a text such as "Stop by ada from 10.0.8.4, login laptop". */
     private static String formatAuditEvent(JsonNode event) {
         var credential = event.path("with").asText();
         return "%s by %s from %s%s"

@@ -44,10 +44,7 @@ public final class StatusCommands {
             return isActionRequired.get() ? ConnectionOptions.EXIT_FAILURE : exitCode;
         }
 
-        /**
-         * Prints the status. In the API's JSON, "sentence" is the summary and "concerns" lists the
-         * open problems.
-         */
+        /** In the API's JSON, "sentence" is the summary and "concerns" lists the open problems. */
         private static void printStatus(PrintWriter out, JsonNode status) {
             var scope = status.path("scope").asText();
             out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
@@ -97,8 +94,8 @@ public final class StatusCommands {
         }
 
         /**
-         * Prints the forecast. In the API's JSON, "sentence" is the summary, "fates" lists the
-         * outcome for each VM, and "copyOn" is the server to which a VM would then replicate.
+         * In the API's JSON, "fates" lists the outcome for each VM, and "copyOn" is the server to
+         * which a VM would then replicate.
          */
         private static void printForecast(PrintWriter out, JsonNode forecast) {
             out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());

@@ -68,7 +68,7 @@ final class SystemdNodeService implements NodeService {
             var config = ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve();
             return RequiredClusterVersion.read(Path.of(config.getString("belay.node.data-dir")));
         } catch (ConfigException _) {
-            // An invalid configuration prevents every version of Belay from starting. It is no
+            // An invalid configuration prevents every Belay version from starting, so it is no
             // reason to reject a particular version.
             return RequiredClusterVersion.NONE;
         }

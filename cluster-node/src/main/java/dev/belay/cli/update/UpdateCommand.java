@@ -130,8 +130,7 @@ public final class UpdateCommand implements Callable<Integer> {
                                 new CliException(
                                         "This machine has no previous version to roll back to.",
                                         "Only the Debian package keeps the previous version, and only until the update is final."));
-        // A rollback must work even if the node is down, as it is when the new release fails to
-        // start.
+        // A rollback must work while the node is down, because the new release may fail to start.
         var readiness = session.client().tryGet("/health/ready").map(Response::body);
         if (readiness.isPresent()) {
             session.client()
@@ -178,8 +177,8 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     /**
-     * Refuses the restart if VMs with shared disks run on the node. The check is skipped if the
-     * node did not respond, so that a rollback remains possible.
+     * Throws if a VM with a shared disk runs on the node, unless {@code --anyway} is given. The
+     * check is skipped if the node did not respond, so that a rollback remains possible.
      */
     private void requireNoSharedDiskVms(Optional<Response> vmsResponse, String node) {
         if (!force) {

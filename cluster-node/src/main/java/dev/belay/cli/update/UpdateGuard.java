@@ -31,8 +31,8 @@ record UpdateGuard(Session session) {
         checkQuorum(nodes, nodeName);
         var disarmState = session.client().get("/disarm").body();
         throwIfRefused(RestartRules.checkNotDisarmed(disarmState.path("disarmed").asBoolean()));
-        // The cluster may be in the middle of choosing secondaries for some VMs, so wait a few
-        // seconds for the outcome.
+        // The cluster may be choosing second servers for unprotected VMs, so wait a few seconds for
+        // the outcome.
         var startTime = TimeMark.now();
         while (true) {
             var vms = session.client().get("/vms").body();

@@ -61,8 +61,8 @@ final class BackupCleanupOptions {
                             "Its backup schedule is kept, and will apply to a new VM with the same name. To remove it: belay vm backup %s --every never"
                                     .formatted(vmName));
         }
-        // A deletion completes only after the VM has stopped, so right after the delete request the
-        // VM may be listed either as existing or as deleted.
+        // The VM may still be listed as existing, because its deletion completes only after it has
+        // stopped.
         var backupsResponse = session.client().getIfExists(ApiPaths.vm(vmName) + "/backups");
         if (backupsResponse.filter(response -> !response.body().isEmpty()).isPresent()
                 || new BackupList(session).isDeletedVmWithBackups(vmName)) {

@@ -26,8 +26,8 @@ final class SpecEditor {
     static void edit(Session session, String vmName) throws IOException, InterruptedException {
         var vm = session.client().get(ApiPaths.vm(vmName)).body();
         var yamlMapper = new YAMLMapper();
-        // Keep these three status fields. The API uses them to recognize a specification that was
-        // copied from one of its responses.
+        // The API uses these status fields to recognize a specification that was copied from a
+        // response.
         var statusFields = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
         var originalYaml =
                 yamlMapper.writeValueAsString(editableFields(vm))

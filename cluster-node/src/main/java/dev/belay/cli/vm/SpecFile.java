@@ -36,8 +36,8 @@ final class SpecFile {
     private boolean isFromOption;
 
     /**
-     * Returns the positional argument as a VM name. The argument is a VM name when options such as
-     * {@code --memory} take the place of a specification file.
+     * The positional argument is a VM name when options such as {@code --memory} replace the
+     * specification file.
      */
     String asVmName() {
         if (isFromOption || file.matches(".*[./].*")) {

@@ -94,9 +94,9 @@ public final class VmCommand extends ApiCommand {
     }
 
     /**
-     * Validates the value of {@code --with-old-disks}, so that a file name after the option is not
-     * mistaken for its value. The value is an epoch (VM instance number), "kept" if the user gave
-     * no value, or "new" if the option is absent.
+     * Validates the optional value of {@code --with-old-disks}, so that a file name after the
+     * option is not mistaken for its value. Valid values are an epoch such as e7, "kept" (the
+     * option has no value) and "new" (the option is absent).
      */
     static final class OldDisksConverter implements ITypeConverter<String> {
         @Override
@@ -345,8 +345,8 @@ public final class VmCommand extends ApiCommand {
                     session.client().getIfExists(ApiPaths.vm(name)).map(VmCommand::primaryServer);
             var response =
                     session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
-            // Also wait for the primary to change, because a lagging node may still report the
-            // state from before the request.
+            // A lagging node may report the state from before the request, so also wait for the
+            // primary to change.
             Predicate<Response> hasSwitched =
                     status -> !oldPrimary.equals(Optional.of(primaryServer(status)));
             VmOutput.printStatus(

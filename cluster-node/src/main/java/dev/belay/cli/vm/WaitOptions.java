@@ -39,8 +39,8 @@ final class WaitOptions {
     }
 
     /**
-     * Waits until the VM is in one of the given states. The default timeout exceeds the VM's
-     * shutdown timeout, to leave time for killing a guest that does not shut down.
+     * The default timeout exceeds the VM's shutdown timeout, to leave time for killing a guest that
+     * does not shut down.
      */
     Response awaitStateAfterShutdown(
             Set<String> states, Session session, String vmName, Response initialResponse)

@@ -25,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Guards all routes of the HTTP API. Unless its operation is public, a request reaches its handler
+ * Guards all routes of the HTTP API. Except for public operations, a request reaches its handler
  * only if it passes authentication, the cross-site check, authorization and, for GET, the rate
  * limit.
  */

@@ -295,8 +295,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     /**
-     * Sends the command to the account store. An anonymous caller is rejected, even for the first
-     * account.
+     * Sends the command to the account store. An anonymous caller is rejected, even if no account
+     * exists yet.
      */
     private Accounts submit(
             Caller caller, String description, String statusPath, AccessInput command) {

@@ -23,9 +23,8 @@ import java.util.function.Consumer;
 /**
  * This node's view of the cluster's accounts.
  *
- * <p>A marker file records that accounts exist. A starting node relies on the marker until it has
- * read the journal (the replicated cluster log). Without the marker, the node would find no
- * accounts and could admit anonymous callers.
+ * <p>A marker file records that accounts exist. Without it, a starting node that has not read the
+ * journal (the cluster log) yet would find no accounts and could admit anonymous callers.
  */
 public final class AccountCache implements AccountStore {
     /** A placeholder that requires authentication but contains no credentials. */

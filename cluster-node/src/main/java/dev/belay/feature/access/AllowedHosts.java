@@ -60,7 +60,7 @@ final class AllowedHosts {
                 || names.contains(name);
     }
 
-    /** Adds all names from each line of the hosts file that contains a node's name or address. */
+    /** Adds the aliases that the hosts file lists for a node's name or address. */
     private void addAliases(Path hostsFile) {
         var aliases = new ArrayList<String>();
         readTokenizedLines(hostsFile)

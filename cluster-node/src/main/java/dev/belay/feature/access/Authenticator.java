@@ -22,12 +22,11 @@ import org.apache.pekko.http.javadsl.model.RemoteAddress;
  * Identifies the sender of a request.
  *
  * <p>A token either belongs to an account or is the shared token from the node's configuration. A
- * valid token or session always determines the caller, even for a local request. Local processes of
- * root or of the node's own user need no credentials.
+ * valid token or session always determines the caller, even for a local request. Local processes
+ * that run as root or as the node's user need no credentials.
  *
  * <p>Until the first account exists, anonymous callers are admitted if they are local, or if no
- * shared token is configured. A node that has not finished loading the accounts gives these callers
- * read-only access.
+ * shared token is configured. They have read-only access while the node is loading the accounts.
  */
 final class Authenticator {
     /**

@@ -18,8 +18,9 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * Rejects requests that a browser sends on behalf of another site. Without this check, any web page
- * in a local browser could stop VMs, because some nodes accept loopback requests without a token.
+ * Rejects requests that a browser sends on behalf of another site, with the code {@code
+ * FOREIGN_PAGE}. Otherwise any web page in a local browser could stop VMs, because some nodes
+ * accept loopback requests without a token.
  *
  * <p>The {@code Origin} check detects a foreign page that sends a command to this node's address.
  * The {@code Host} check detects DNS rebinding, in which an attacker points the page's own domain
@@ -47,7 +48,6 @@ final class CrossSiteCheck {
                         .collect(toUnmodifiableSet());
     }
 
-    /** Returns a problem if the request may come from another site's page. */
     Optional<Problem> findProblem(HttpRequest request) {
         var host = request.getHeader("Host").map(HttpHeader::value).orElse("");
         // Browsers always send a Host header, but old non-browser clients may omit it.

@@ -34,7 +34,7 @@ final class Passwords {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /**
-     * Each hash turns an eighth of the heap into garbage. The limit keeps sustained password
+     * Each hash turns an eighth of the heap into garbage. This rate limit keeps sustained password
      * guessing from causing constant garbage collection.
      */
     private static final RequestRateLimiter RATE_LIMITER =

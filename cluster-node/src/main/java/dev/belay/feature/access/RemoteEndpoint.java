@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the API over HTTPS to other machines when the configured endpoint listens only on
- * loopback. The listener opens when the cluster's first account is created, or immediately if
+ * Adds an HTTPS listener for remote clients if the node's API is configured to listen only on
+ * loopback. The new listener opens when the cluster's first account is created, or immediately if
  * {@code http.remote} is set.
  */
 public final class RemoteEndpoint {
@@ -42,8 +42,8 @@ public final class RemoteEndpoint {
     }
 
     /**
-     * Returns the configured endpoint. If it serves only plain HTTP on loopback, this method adds
-     * an address and a certificate for remote login.
+     * Returns the API endpoint from the node's settings. If it serves only plain HTTP on loopback,
+     * this method adds an address and a certificate for remote login.
      */
     public static Endpoint resolve(NodeSettings settings) {
         var endpoint = settings.httpEndpoint();

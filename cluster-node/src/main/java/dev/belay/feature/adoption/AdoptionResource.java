@@ -93,9 +93,9 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
     }
 
     /**
-     * Validates the user's choice of disks. "original" selects the files in libvirt's definition.
-     * "kept" selects the disks that a deleted VM left behind. An epoch such as "e7" selects a
-     * specific set of kept disks.
+     * Validates the request field {@code disks}. "original" selects the files in libvirt's
+     * definition, and "kept" selects the disks that a deleted VM left behind. An epoch, such as
+     * "e7", selects a specific set of kept disks.
      */
     private static String validateDiskChoice(String text) {
         if (!text.matches("original|kept|e[0-9]{1,18}")) {

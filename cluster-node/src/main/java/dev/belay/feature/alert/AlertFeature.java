@@ -116,10 +116,7 @@ public final class AlertFeature {
                         }));
     }
 
-    /**
-     * Returns a string that distinguishes this cluster from other clusters: the name and address of
-     * the alphabetically first node.
-     */
+    /** Returns a string that distinguishes this cluster from others. */
     private static String clusterIdentity(NodeSettings settings) {
         return settings.nodeDirectory().nodes().stream()
                 .map(node -> node.name() + " " + node.address())

@@ -84,7 +84,7 @@ final class AlertMailer {
         return account.to();
     }
 
-    /** Sends an alert, and blocks until the server accepts it or the timeout expires. */
+    /** Sends an alert, and blocks until the mail server accepts it or the timeout expires. */
     DeliveryResult send(Alert alert, String recipient) throws InterruptedException {
         return send(alert, recipient, timeout);
     }
@@ -202,6 +202,7 @@ final class AlertMailer {
         }
     }
 
+    /** {@code Tls.ON} means that the connection uses TLS from the start, without STARTTLS. */
     private Properties smtpProperties(Duration timeout) {
         // The socket timeouts exceed the overall timeout, so that send() times out first and
         // reports the error.
@@ -228,8 +229,8 @@ final class AlertMailer {
     }
 
     /**
-     * Builds the mail. Follow-up alerts are sent as replies to the first alert about the same
-     * problem, so that mail clients show one conversation.
+     * Marks follow-up alerts as replies to the first alert about the same concern (problem), so
+     * that mail clients show one conversation.
      */
     private MimeMessage createMessage(Session session, Alert alert)
             throws MessagingException, IOException {
@@ -280,7 +281,7 @@ final class AlertMailer {
                         account.from().substring(account.from().indexOf('@') + 1));
     }
 
-    /** A message that keeps the given ID. By default, the mail library would generate a new ID. */
+    /** Keeps the mail library from generating a new ID. */
     private static final class FixedIdMessage extends MimeMessage {
         private final String id;
 

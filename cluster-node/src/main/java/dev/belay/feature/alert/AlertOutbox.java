@@ -43,9 +43,8 @@ final class AlertOutbox implements AlertChannel {
 
     /**
      * Creates an empty outbox.
-     *
-     * @param probeAlert supplies an alert that tests whether a failing channel works again; used
-     *     only if no other alert is due
+     * @param probeAlert supplies an alert that tests whether a failing destination works again;
+     * used only if no other alert is due
      */
     AlertOutbox(
             AlertTransports.Destination destination,
@@ -74,15 +73,12 @@ final class AlertOutbox implements AlertChannel {
     /**
      * Suppresses queued alerts that are out of date.
      *
-     * <p>A resolution is withheld while its concern is open again. The resolution stays queued, so
-     * that it can be sent if the concern ends again soon.
+     * <p>If a concern has reopened, its resolution is withheld but stays queued, in case the
+     * concern ends again soon.
      *
-     * <p>An opening alert is dropped if its concern has ended and no resolution is queued here. In
-     * that case, another node has already reported the resolution.
-     *
-     * @param openConcernIds the IDs of the open concerns
-     * @param isSuperseded tests whether a concern has ended even though its ID is in {@code
-     *     openIds}
+     * <p>An opening alert is dropped if its concern has ended and no resolution is queued here,
+     * because another node has then already reported the resolution.
+     * @param isSuperseded tests whether a concern has ended even though its ID is listed as open
      */
     synchronized void suppressOutdated(Set<String> openConcernIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
@@ -168,7 +164,7 @@ final class AlertOutbox implements AlertChannel {
         return "alerts/%s/%s".formatted(node, destination.name());
     }
 
-    /** Marks the channel as failing until a delivery succeeds. */
+    /** Marks the destination as failing until a delivery succeeds. */
     synchronized void markFailing() {
         lastFailure =
                 Optional.of(

@@ -16,7 +16,8 @@ import java.util.stream.Stream;
  */
 final class AlertText {
     /**
-     * Keeps the body short enough for the environment variable that passes it to the alert command.
+     * Keeps an alert's body short, because the body is passed to the alert command in an
+     * environment variable.
      */
     private static final int MAX_VM_NAMES = 100;
 

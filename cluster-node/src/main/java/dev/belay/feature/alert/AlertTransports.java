@@ -32,10 +32,9 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
     }
 
     /**
-     * A receiver of alerts. Each mail recipient is a separate destination.
-     *
+     * A receiver of alerts: the command, the webhook or one mail recipient.
      * @param testSender sends test alerts; may time out sooner, because a user is waiting for the
-     *     result
+     * result
      */
     record Destination(String name, Sender sender, Sender testSender) {
         Destination(String name, Sender sender) {
@@ -52,8 +51,8 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
     }
 
     /**
-     * Returns the receivers of individual alerts. This excludes a webhook that expects periodic
-     * status reports instead.
+     * Returns the destinations for alerts, excluding a webhook that expects periodic status reports
+     * instead.
      */
     List<Destination> destinations() {
         var destinations = new ArrayList<Destination>();

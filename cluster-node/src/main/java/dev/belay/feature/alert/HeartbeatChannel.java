@@ -30,12 +30,7 @@ final class HeartbeatChannel implements AlertChannel {
     private TimeMark lastCallAt = TimeMark.now();
     private Optional<WebhookClient.Payload> lastPayload = Optional.empty();
 
-    /**
-     * Creates the channel.
-     *
-     * @param payloadSupplier supplies the request; a changed request is sent without waiting for
-     *     the interval
-     */
+    /** Creates the channel. A changed payload is sent without waiting for the interval. */
     HeartbeatChannel(
             String name,
             Supplier<WebhookClient.Payload> payloadSupplier,

@@ -136,8 +136,8 @@ record Webhook(String url, String format) {
     }
 
     private ObjectNode teamsCard(Alert alert, String text) throws IOException {
-        // With auto-detection, also include the generic JSON fields that Belay 0.2.0 sent, because
-        // the URL may belong to a custom Power Automate flow that depends on them.
+        // An auto-detected URL may belong to a custom Power Automate flow, so include the generic
+        // JSON fields that Belay 0.2.0 sent.
         var message =
                 format.equals("auto")
                         ? (ObjectNode) MAPPER.readTree(AlertText.json(alert))

@@ -54,8 +54,8 @@ final class WebhookClient {
     }
 
     /**
-     * Sends the request. Returns an empty string on success. Otherwise returns an error message in
-     * which secrets from the URL are redacted.
+     * Returns an empty string on success, and otherwise an error message with the URL's secrets
+     * redacted.
      */
     static String send(Payload payload) throws InterruptedException {
         // Use a platform thread, because a DNS lookup would block a virtual thread's carrier.

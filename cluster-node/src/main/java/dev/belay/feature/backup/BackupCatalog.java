@@ -30,8 +30,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     static final int MIN_CLUSTER_VERSION = 3;
 
     /**
-     * The maximum number of VM IDs per query, chosen so that the query fits into one cluster
-     * message.
+     * A VM that was recreated, for example from a backup, has several IDs. This limit ensures that
+     * a query with those IDs fits into one cluster message.
      */
     private static final int MAX_VM_IDS = 1000;
 
@@ -184,10 +184,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
                 owner.disksNotIn(backup.name()));
     }
 
-    /**
-     * Finds a backup or snapshot by its name or path. Throws an API conflict error unless there is
-     * exactly one match.
-     */
+    /** Throws an API conflict error unless exactly one backup or snapshot matches. */
     BackupView find(BackupOwner owner, String nameOrPath) {
         return requireSingleMatch(owner.vm(), list(owner), nameOrPath);
     }

@@ -39,9 +39,8 @@ final class BackupMonitor {
     private Instant lastProgressAt;
 
     /**
-     * Creates a monitor.
-     *
-     * @param shouldContinue is polled every second; the backup is aborted once it returns false
+     * Creates a monitor that polls {@code shouldContinue} every second, and aborts the backup once
+     * it returns false.
      */
     BackupMonitor(
             ActorSystem<?> system, Clock clock, Instant startedAt, BooleanSupplier shouldContinue) {
@@ -55,9 +54,8 @@ final class BackupMonitor {
     /**
      * Waits for the backup's result. Returns empty if the backup was aborted because {@code
      * shouldContinue} returned false.
-     *
-     * @param startReply the reply to the start request. The caller must put a timeout on this
-     *     stage, because this method does not.
+     * @param startReply the reply to the request that starts the backup. The caller must give it a
+     * timeout, because this method waits for it indefinitely.
      */
     Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {

@@ -40,8 +40,8 @@ record BackupPinResource(BackupPins pins) implements Resource {
     }
 
     /**
-     * Authorizes the caller, validates the name, and returns the pin's ID. The ID has a prefix so
-     * that clients cannot release the pins and locks that nodes hold.
+     * Returns the pin's ID, which has a prefix so that clients cannot release the pins and locks
+     * that nodes hold.
      */
     private static String authorizedPinId(String pinName, HttpRequest request) {
         BackupResource.requireAccessToAllVms(Caller.of(request));

@@ -166,8 +166,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     }
 
     /**
-     * A plan that was inherited from an earlier VM with the same name is shown without that VM's
-     * results.
+     * Returns the plans that the caller may see. If a plan was left by an unrelated, deleted VM of
+     * the same name, that VM's results are omitted.
      */
     private List<BackupPlanView> toAccessibleViews(BackupPlans plans, Caller caller) {
         var now = Instant.now();

@@ -118,10 +118,7 @@ final class BackupReconciler {
         }
     }
 
-    /**
-     * Returns whether the snapshot exists but has no record. The owner is looked up again, because
-     * the snapshot may have been removed during the scan.
-     */
+    /** Looks the owner up again, because the snapshot may have been removed during the scan. */
     private boolean existsWithoutRecord(BackupCatalog.BackupView backup) {
         var owner = owners.findById(backup.vmId()).orElseThrow();
         return owner.diskNamesByBackup().keySet().stream()

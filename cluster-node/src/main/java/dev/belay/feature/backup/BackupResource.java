@@ -98,8 +98,8 @@ final class BackupResource implements Resource {
     }
 
     /**
-     * Returns the name of the backup series. The retention limit {@code keep} applies to each
-     * series separately.
+     * Returns the name of the series that the backup joins. The {@code keep} parameter limits the
+     * number of backups in each series.
      */
     private static String parseSeries(QueryParameters query) {
         var series = query.text("series").orElse(BackupOptions.MANUAL.series());

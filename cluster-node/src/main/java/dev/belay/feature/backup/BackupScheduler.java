@@ -35,10 +35,9 @@ final class BackupScheduler {
     private final Clock clock;
 
     /**
-     * The last backup's result, kept until this node has read it back from the cluster log. Without
-     * this field, the backup would still appear to be due and would run again. The duplicate would
-     * count toward the retention limit, so an earlier backup would be pruned too soon. Only the
-     * polling thread accesses this field.
+     * The last backup's result, kept until this node has read it back from the cluster log.
+     * Otherwise the backup would appear due and run again, and the duplicate would cause an earlier
+     * backup to be pruned too soon. Only the polling thread accesses this field.
      */
     private Optional<RecordAttempt> unconfirmedResult = Optional.empty();
 

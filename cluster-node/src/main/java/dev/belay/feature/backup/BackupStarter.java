@@ -59,8 +59,9 @@ record BackupStarter(
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> start(
             VmState.Present state, BackupParameters parameters, BackupOptions options) {
-        // Run outside the HandlerGroup, whose handlers take turns on the CPU. Starting a backup may
-        // freeze the guest's file systems, and waiting for other handlers would prolong the freeze.
+        // Run outside the HandlerGroup, whose HTTP handlers take turns on the CPU. Starting a
+        // backup may freeze the guest's file systems, and waiting for other handlers would prolong
+        // the freeze.
         return CompletableFuture.supplyAsync(
                 () -> startBlocking(state, parameters, options), Thread::startVirtualThread);
     }
@@ -118,8 +119,8 @@ record BackupStarter(
     }
 
     /**
-     * Tries each job until a server accepts it. There is one job for each server that has a
-     * complete disk copy. If all servers refuse, the reply lists their reasons.
+     * Tries the jobs, one per server with a complete disk copy, until a server accepts. If all
+     * refuse, the reply lists their reasons.
      */
     private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(List<BackupJob> jobs) {
         var serversByRefusal = new LinkedHashMap<String, String>();

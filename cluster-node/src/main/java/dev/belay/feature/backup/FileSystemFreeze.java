@@ -28,8 +28,7 @@ record FileSystemFreeze(
                 guestConnector,
         ActorSystem<?> system) {
     /**
-     * The longest that a manual backup waits for the freeze. It is short because the client's
-     * request times out after 30 s.
+     * This timeout is short, because the client's request for a manual backup times out after 30 s.
      */
     static final Duration MANUAL_FREEZE_TIMEOUT = Duration.ofSeconds(15);
 
@@ -73,8 +72,8 @@ record FileSystemFreeze(
     }
 
     /**
-     * Keeps the stream open until the backup has started. The guest's server thaws the file systems
-     * when the stream closes, or after a few seconds at the latest.
+     * Starts the backup, and then closes {@code freezeStream}. The guest's server thaws the file
+     * systems when that stream closes, or after a few seconds at the latest.
      */
     private Reply<Source<ProgressLine, ?>> startThenThaw(
             RemoteStreams freezeStream, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {

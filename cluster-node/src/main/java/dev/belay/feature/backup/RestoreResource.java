@@ -101,11 +101,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     /**
-     * Wraps the action so that it fails if a backup job is running for the VM. The job could prune
-     * the backup that the action reads.
-     *
-     * <p>In newer cluster versions, a backup cannot be pruned while it is being read. The action is
-     * then returned unchanged.
+     * Makes the action fail while a backup job runs for the VM, because the job could prune the
+     * backup being read. Newer cluster versions prevent that pruning and need no guard.
      */
     private RestoreAction guardAgainstPruning(
             VmName vm, HttpRequest request, RestoreAction action) {

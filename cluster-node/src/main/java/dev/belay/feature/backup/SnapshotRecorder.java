@@ -110,10 +110,7 @@ public final class SnapshotRecorder {
                 : CompletableFuture.allOf();
     }
 
-    /**
-     * Records an attempt's outcome, unless the attempt already has an outcome. This method does not
-     * block.
-     */
+    /** Records an attempt's first outcome and ignores later ones. This method does not block. */
     private CompletionStage<?> recordOutcome(VmName vm, SnapshotRecord outcome) {
         var current = attempts.get(outcome.id());
         return current != null
@@ -180,8 +177,8 @@ public final class SnapshotRecorder {
      * cluster log. This method blocks.
      */
     void finalizeAbandonedSnapshots(boolean isLeader) {
-        // Use a copy of the map. An attempt that completes during the loop is removed from the live
-        // map, and its absence would make it look abandoned.
+        // An attempt that completes during the loop is removed from the attempts map. Without this
+        // copy, it would look abandoned.
         var attemptsBeforeLoop = Map.copyOf(attempts);
         owners.pendingSnapshots()
                 .forEach((pending, vm) -> {

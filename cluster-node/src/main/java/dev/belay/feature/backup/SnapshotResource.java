@@ -65,8 +65,8 @@ record SnapshotResource(
     }
 
     /**
-     * Finds the VM whose backups are requested. By default this is the existing VM with the given
-     * name. The {@code vmId} parameter can select a deleted VM instead.
+     * Finds the VM whose backups are requested: the existing VM with this name, unless the {@code
+     * vmId} parameter selects a deleted VM.
      */
     BackupOwner findOwner(VmName vm, QueryParameters query) {
         var id = query.text("vmId");

@@ -41,8 +41,8 @@ public record DrillPlanResource(ApiContext api) implements Resource {
             @WireName("switchOff") Optional<Boolean> allowPowerOff,
             @WireName("last") List<PastDrill> lastDrills) {
         /**
-         * Includes the drills' result texts only if the caller can access all VMs, because a text
-         * may mention any VM.
+         * Omits the result texts unless the caller can access all VMs, because they may mention any
+         * VM.
          */
         static DrillPlanView of(DrillPlan plan, Caller caller) {
             return new DrillPlanView(

@@ -105,10 +105,6 @@ public final class DrillRunner implements DrillService {
         });
     }
 
-    /**
-     * Checks the drill's preconditions against this node's view of the cluster. Returns empty if
-     * they are met.
-     */
     Optional<String> refusalReason(ServerName server, boolean allowPowerOff) {
         return DrillPreconditions.refusalReason(
                 server,

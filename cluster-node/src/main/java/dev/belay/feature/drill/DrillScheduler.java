@@ -116,8 +116,8 @@ final class DrillScheduler {
         return tryCommit(
                 new DrillPlanInput.RecordDrillResult(
                         drill.server(),
-                        // The verdict depends only on whether the VMs behaved as predicted. A
-                        // server's failure to rejoin is reported separately.
+                        // OTHERWISE means that the VMs did not behave as forecast. A server's
+                        // failure to rejoin is reported separately.
                         drill.vmsMatchedForecast() ? Verdict.AS_FORECAST : Verdict.OTHERWISE,
                         drill.summary()));
     }

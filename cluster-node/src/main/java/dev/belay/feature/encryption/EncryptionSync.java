@@ -37,8 +37,8 @@ final class EncryptionSync {
     static final int MIN_CLUSTER_VERSION = 2;
 
     /**
-     * The setting {@code tunnel.encrypt} takes effect only from this cluster version on. Before
-     * that, a containerized node could be rolled back to an image that lacks WireGuard.
+     * The first cluster version in which {@code tunnel.encrypt} takes effect. Before that, a
+     * containerized node could be rolled back to an image that lacks WireGuard.
      */
     private static final int CONTAINER_MIN_CLUSTER_VERSION = 4;
 
@@ -96,10 +96,9 @@ final class EncryptionSync {
     }
 
     /**
-     * Returns the current members. If this node has been removed from the cluster, the list comes
-     * from the cluster log instead of {@code NodeDirectory}. The log also lists the nodes that
-     * joined after the removal. A removed node must reach those nodes too, because it may remain
-     * the Raft leader for a while.
+     * Returns the current members. If this node has been removed, they are read from the cluster
+     * log, because its {@code NodeDirectory} omits nodes that joined after the removal. This node
+     * must reach those nodes too, because it may remain the Raft leader for a while.
      */
     private List<ServerName> memberNames(ServerName self) {
         var members = model.state(Singletons.MEMBERS);

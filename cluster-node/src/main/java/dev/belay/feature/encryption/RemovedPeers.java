@@ -6,9 +6,9 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Decides how long a removed node remains a peer of the encrypted tunnel. Raft needs the node's
- * vote until the configuration change is complete. The node then gets a grace period in which to
- * detect its removal.
+ * Decides how long a node that was removed from the cluster remains a WireGuard peer. Raft needs
+ * the node's vote until it has finished changing the set of voters. The node then gets a grace
+ * period in which to detect its removal.
  */
 final class RemovedPeers {
     /**

@@ -32,10 +32,7 @@ record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> a
                     .map(InetAddress::ofLiteral)
                     .toList();
 
-    /**
-     * Describes the target if it is forbidden, for example as "a loopback address". Returns empty
-     * if the target is allowed.
-     */
+    /** Returns a description such as "a loopback address", or empty if the target is allowed. */
     Optional<String> forbiddenAddressKind(InetSocketAddress target) {
         var address = unwrapIpv4(target.getAddress());
         if (address.isLoopbackAddress()) {

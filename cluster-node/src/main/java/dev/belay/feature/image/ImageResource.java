@@ -74,7 +74,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
             @WireName("lacking") List<MissingCopy> missingOn,
             List<VmName> vms) {}
 
-    /** Explains why a responding server has no complete copy of an image. */
+    /** The reason why a server has no complete copy of an image. */
     public record MissingCopy(ServerName server, @WireName("why") String reason) {}
 
     @Override
@@ -124,9 +124,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 ImageDependents.of(image, api.reader().vms()).stream().filter(canAccess).toList());
     }
 
-    /**
-     * Returns why the server has no complete copy of the image, or an empty string if it has one.
-     */
+    /** Returns an empty string if the server's copy is complete. */
     private static String problemWithCopy(
             Map<ServerName, Map<String, String>> problemsByServer,
             ServerName server,
@@ -223,8 +221,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     /**
-     * Throws if an image with this name exists and a responding server has a copy. If all copies
-     * are lost, the user can restore the image by adding the same content again.
+     * Throws if an image with this name exists and any server reports a complete copy. If all
+     * copies are lost, the user can restore the image by adding the same content again.
      */
     private void refuseIfExists(String name) {
         var existing = api.state(Singletons.IMAGES).find(name);
@@ -243,9 +241,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     /**
-     * Removes an unused image. Another node may be creating a VM from the image at the same time.
-     * In case that VM needs the image's file, servers keep the file for a grace period. They also
-     * keep it for as long as any VM refers to it.
+     * Removes an image. Another node may be creating a VM from the image at the same time. Servers
+     * therefore keep the image file for a grace period, and for as long as any VM refers to it.
      */
     private HttpResponse remove(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);

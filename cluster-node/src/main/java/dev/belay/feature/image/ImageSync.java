@@ -64,10 +64,7 @@ final class ImageSync {
                 .collect(toSet());
     }
 
-    /**
-     * Fetches an image from another server. The servers are tried in random order, to spread the
-     * load.
-     */
+    /** Tries the other servers in random order, to spread the load. */
     private void fetch(ClusterImage image) throws InterruptedException {
         var peers = new ArrayList<>(node.servers().reachableServers());
         peers.remove(node.settings().self().name());

@@ -82,9 +82,7 @@ public final class ImageTransfer {
 
     /**
      * Copies the stream to the file, and verifies its length and checksum.
-     *
      * @param length negative if unknown
-     * @param onBytesReceived receives the number of bytes copied so far
      */
     void receive(
             InputStream in,

@@ -41,7 +41,7 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
 record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslContext) {
     /**
      * Header parsing is off, because the parser would normalize the URL in the {@code Location}
-     * header. Any change to a signed URL invalidates its signature.
+     * header, which breaks signed URLs.
      */
     private static final Config SETTINGS =
             ConfigFactory.parseString(

@@ -107,9 +107,9 @@ final class ImportJob {
     }
 
     private void onFailure(Throwable failure) {
-        // Keep the copied disks if a VM may have been created. That is possible after any creation
-        // request, unless there was only one request and it was refused. If the disks turn out to
-        // be unused, the periodic cleanup deletes them.
+        // Keep the copied disks if a VM may have been created. If several VMs were requested, some
+        // may exist even though the request was refused. A periodic cleanup deletes disks that turn
+        // out to be unused.
         boolean vmMayExist =
                 requestedVmCount > 0
                         && !(failure instanceof ProblemException e

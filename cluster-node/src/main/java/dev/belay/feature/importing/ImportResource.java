@@ -106,7 +106,10 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         return api.tasks().trackAndRespond(request, title, Optional.empty(), job.updates());
     }
 
-    /** Waits for the plan, and throws if it fails. Returns normally on timeout. */
+    /**
+     * Waits for the import plan, and throws if reading or validating it fails. Returns normally on
+     * timeout.
+     */
     private static void awaitUpToReadTimeout(CompletableFuture<ImportPlan> plan) {
         HandlerGroup.await(
                 plan.thenApply(_ -> true)

@@ -79,9 +79,8 @@ public final class MembershipFeature {
     }
 
     /**
-     * Starts opening the port on which new nodes ask to join, and returns the fingerprint of its
-     * certificate. Returns empty if the certificate cannot be loaded or created. A failure to bind
-     * the port is only logged.
+     * Opens the join port asynchronously and returns its certificate's fingerprint, or empty if the
+     * certificate cannot be loaded or created. A failure to bind is only logged.
      */
     public static Optional<Fingerprint> openJoinPort(NodeContext node, Endpoint endpoint) {
         var settings = node.settings();

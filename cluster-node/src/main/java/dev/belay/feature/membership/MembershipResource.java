@@ -48,8 +48,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     /**
      * A token with which one node can join.
-     *
-     * @param address the address of the node to contact
+     * @param address the address of the existing node that the new node must contact
      */
     public record JoinTokenView(String token, String address, @WireName("end") Instant expiresAt) {}
 
@@ -81,9 +80,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         }
 
         /**
-         * Drops the keys of removed nodes, with one exception. A node that the new node replaces
-         * may still have to transfer the cluster log. Its key is kept if its address differs from
-         * the new node's.
+         * Drops the keys of removed nodes. The node being replaced is an exception, because it may
+         * still have to transfer the cluster log: its key is kept if its address differs from the
+         * new node's.
          */
         private static EncryptionState withoutRemovedNodes(
                 EncryptionState state, MemberList memberList, MembershipInput.Join command) {

@@ -31,9 +31,7 @@ import org.slf4j.LoggerFactory;
  * removal.
  */
 final class MembershipSync {
-    /**
-     * Polls are one second apart. This many polls take longer than any Raft configuration change.
-     */
+    /** At one poll per second, this outlasts any Raft configuration change. */
     private static final int POLLS_TO_CONFIRM_REVOCATION = 30;
 
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
@@ -57,8 +55,7 @@ final class MembershipSync {
     private int revokedPromotionPolls;
 
     /**
-     * Creates the task.
-     *
+     * Creates the sync, whose {@link #reconcile} method must be called periodically.
      * @param savedMembers the member list with which this process started
      * @param restart exits this process immediately, so that it restarts with a changed voting role
      * @param leave exits this process without a restart, after the node has been removed
@@ -79,7 +76,7 @@ final class MembershipSync {
         if (savedMembers.isFounding() && !members.isFounded()) {
             createCluster();
         }
-        // Submit the setting even if it appears unchanged, because the local view may be stale.
+        // Submit cluster.voters even if it appears unchanged, because the local view may be stale.
         // Submit it only while all voters are reachable. Otherwise a lower limit could remove
         // reachable voters and leave too few for a quorum.
         if (pendingMaxVoters > 0
@@ -113,10 +110,9 @@ final class MembershipSync {
     }
 
     /**
-     * Returns whether this node's pending promotion to voter has been revoked. A promotion is
-     * revoked if the member list no longer assigns this node its current Raft ID. A leader may
-     * still complete a promotion that it has already begun. To allow for that, the revocation
-     * counts only after many consecutive polls.
+     * Returns whether the member list has withdrawn this node's Raft ID before its promotion to
+     * voter. A leader may complete a promotion that it has already begun, so the revocation counts
+     * only after many consecutive polls.
      */
     private boolean isPromotionRevoked() {
         boolean appearsRevoked =

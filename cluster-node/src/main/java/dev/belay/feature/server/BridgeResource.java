@@ -17,7 +17,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /bridges}, which lists the networks that VMs can be attached to. */
 record BridgeResource(ApiContext api) implements Resource {
-    /** Below this cluster version, the servers are not queried and the list is empty. */
     private static final int MIN_CLUSTER_VERSION = 3;
 
     private record Bridge(String name, List<String> servers) {}

@@ -105,7 +105,7 @@ record RebalanceResource(ApiContext api) implements Resource {
         return api.tasks().trackAndRespond(request, "Spread VMs", Optional.empty(), job.updates());
     }
 
-    /** Migrates a VM and blocks until it is protected against a failure of its new server. */
+    /** Blocks until the VM has reached the target server and is protected again. */
     private void migrate(Step step, Caller caller) throws IOException, InterruptedException {
         var name = new VmName(step.vm());
         var target = new ServerName(step.to());

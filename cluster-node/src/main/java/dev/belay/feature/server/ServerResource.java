@@ -44,7 +44,8 @@ record ServerResource(
         routes.onWithPathParameter("releaseServer", this::endQuarantine);
         routes.onWithPathParameter("maintainServer", this::beginMaintenance);
         routes.onWithPathParameter("activateServer", this::endMaintenance);
-        // Requests may be piling up because they wait for this confirmation.
+        // Bypass the concurrency limit, because other requests may be piling up until an operator
+        // confirms that the server is off.
         routes.onWithoutConcurrencyLimit("confirmServerOff", this::confirmPoweredOff);
         routes.onWithPathParameter("readmitServer", this::readmit);
     }
@@ -158,7 +159,6 @@ record ServerResource(
                 : Incarnation.NONE;
     }
 
-    /** Describes the node, omitting the VMs that the caller may not access. */
     private NodeView toView(NodeInfo node, Caller caller) {
         return NodeView.of(
                 node.withVms(node.vms().stream().filter(caller::canAccess).toList()),

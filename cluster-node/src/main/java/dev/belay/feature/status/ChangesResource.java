@@ -24,9 +24,9 @@ import org.apache.pekko.util.ByteString;
  * Serves {@code /changes}, a stream of server-sent events (SSE) that prompt the web console to
  * refresh. Bursts of changes are coalesced.
  *
- * <p>An idle stream repeats its last event as a heartbeat, so that the console can detect a lost
- * connection. SSE comment lines cannot serve as heartbeats here, because browsers do not expose
- * them to scripts.
+ * <p>An idle stream repeats its last event as a heartbeat, so that the web console can detect a
+ * lost connection. SSE comment lines cannot serve as heartbeats here, because browsers do not
+ * expose them to scripts.
  */
 final class ChangesResource extends AllDirectives implements Resource {
     /** Users would not notice more frequent refreshes. */

@@ -29,7 +29,6 @@ import java.util.stream.Stream;
 public final class ClusterObserver {
     private ClusterObserver() {}
 
-    /** Returns an unfiltered snapshot, for internal use. */
     public static ObservedCluster observe(ClusterReader reader) {
         return observe(reader, Caller.ROOT);
     }
@@ -61,7 +60,7 @@ public final class ClusterObserver {
                 caller.permissions().isForAllVms() ? collectConcerns(reader, nodes) : List.of());
     }
 
-    /** Returns the problems and notices that the nodes have reported. */
+    /** Returns the concerns (problems and notices) that the nodes have reported. */
     private static List<Concern> collectConcerns(ClusterReader reader, List<NodeInfo> nodes) {
         // Remove duplicates: after a leader change, both the old and the new leader may report that
         // they cannot reach the external monitoring service.

@@ -71,9 +71,9 @@ final class EventFollower {
     }
 
     /**
-     * Reads a batch at offset {@code offset}, and returns it with the next offset. If there are no
-     * entries, this method waits and then returns an empty batch. It does not retry, because on an
-     * idle stream the retries would build an ever-growing chain of futures.
+     * Reads a batch and returns it with the next offset. If there are no entries, waits and then
+     * returns an empty batch. Retrying here would build an ever-growing chain of futures on an idle
+     * stream.
      */
     private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long offset) {
         // Install the signal before reading, so that an append after the read is not missed.

@@ -84,8 +84,8 @@ final class EventResource extends AllDirectives implements Resource {
 
     private Route streamEvents(HttpRequest request) {
         var query = QueryParameters.parseAndValidate(request, "from", "name", "by");
-        // The Last-Event-ID header takes precedence, because a reconnecting browser still sends its
-        // original, outdated "from" parameter.
+        // The Last-Event-ID header takes precedence, because a reconnecting browser repeats its
+        // original "from" parameter.
         var from =
                 offsetAfterLastEventId(request)
                         .orElseGet(() ->

@@ -36,8 +36,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  */
 final class OverviewResource implements Resource {
     /**
-     * In a cluster with more servers than this, the overview omits the forecasts, because computing
-     * them would take too long.
+     * In larger clusters, the overview omits the forecasts, because computing them would take too
+     * long.
      */
     private static final int MAX_SERVERS_FOR_FORECASTS = 8;
 

@@ -22,8 +22,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * Serves the resource usage history of VMs and servers. Each server stores the samples for itself
- * and for the VMs that ran on it.
+ * Serves the history of resource usage, which the API calls "load". Each server stores the samples
+ * for itself and for the VMs that ran on it.
  */
 record UsageHistoryResource(ApiContext api) implements Resource {
     /** Below this cluster version, no server is asked and the history is empty. */
@@ -77,8 +77,8 @@ record UsageHistoryResource(ApiContext api) implements Resource {
                                                 new ServerQueryHandler.GetLoad(
                                                         vm, wholeDay, replyTo),
                                         ASK_TIMEOUT));
-        // Keep one sample per timestamp. If a VM migrated during a sampling interval, both servers
-        // have a sample for that interval.
+        // If a VM migrated during a sampling interval, both servers have a sample for it. Keep only
+        // one.
         var samplesByTime = new TreeMap<Long, LoadSample>();
         replies.values()
                 .forEach(reply ->

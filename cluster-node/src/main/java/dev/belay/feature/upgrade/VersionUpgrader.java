@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 final class VersionUpgrader implements UpgradeService {
     private static final Logger LOG = LoggerFactory.getLogger(VersionUpgrader.class);
 
-    /** The upgrade delay for a cluster without VMs, which needs no time for a rollback. */
+    /** A cluster without VMs needs no time for a rollback. */
     private static final Duration EMPTY_CLUSTER_DELAY = Duration.ofSeconds(2);
 
     private final NodeVersions nodeVersions;

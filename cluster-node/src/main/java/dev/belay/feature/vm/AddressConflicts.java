@@ -52,10 +52,7 @@ public final class AddressConflicts {
                 .map(address -> "the address " + address);
     }
 
-    /**
-     * Returns the VM's NICs, plus a copy of the first NIC. The copy carries the cloud-init address,
-     * so that this address is checked too.
-     */
+    /** Returns the VM's NICs, plus a copy of the first NIC with the cloud-init address. */
     private static Stream<NicSpec> nicsToCheck(VmSpec spec) {
         return Stream.concat(
                 spec.nics().stream(),

@@ -81,8 +81,7 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
             isOutcomeUnknown = VmCreationHandler.isOutcomeUnknown(e);
             throw e;
         } finally {
-            // Keep the pin if the outcome is unknown, because the VM may still be stored and need
-            // the backup. The pin expires later.
+            // The VM may yet be stored if the outcome is unknown, so leave the pin to expire.
             if (!isOutcomeUnknown) {
                 unpin(pinId);
             }

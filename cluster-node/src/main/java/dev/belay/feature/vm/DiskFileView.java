@@ -111,7 +111,7 @@ public record DiskFileView(
 
     /**
      * Returns whether the file belongs to this VM rather than to an earlier VM of the same name.
-     * Inherited files belong to this VM, including those that were moved aside.
+     * Inherited files count, even if their directory was renamed ("moved aside").
      */
     private static boolean isOwnedBy(Present present, DiskFile file) {
         var history = present.vm().diskHistory();

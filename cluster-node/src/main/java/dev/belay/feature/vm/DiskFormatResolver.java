@@ -22,10 +22,7 @@ import java.util.TreeSet;
 final class DiskFormatResolver {
     private DiskFormatResolver() {}
 
-    /**
-     * Returns the specification with each missing format replaced by the format that the servers
-     * detected.
-     */
+    /** Fills in each missing format with the one that the servers detected. */
     static VmSpec resolve(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var errors = new ArrayList<FieldError>();
         var disks = new ArrayList<DiskSpec>();

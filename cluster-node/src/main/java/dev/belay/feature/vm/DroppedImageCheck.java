@@ -14,11 +14,9 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Prevents a new VM specification from giving a disk a size that is smaller than the disk's
- * existing file. Such a disk could not be fully copied to another server.
- *
- * <p>This check applies when the new specification replaces a disk's source image with an explicit
- * size. The disk's actual size is then known only from its files.
+ * Checks a new VM specification that gives an explicit size for a disk instead of the image from
+ * which the disk was created. The disk's actual size is then known only from its files. A size
+ * below the actual size is rejected, because the disk could not be fully copied to another server.
  */
 final class DroppedImageCheck {
     private DroppedImageCheck() {}

@@ -26,11 +26,11 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Serves a guest's screen, serial console, screenshots and IP addresses. The screen and console
- * work even when the guest has no working network.
+ * Serves a guest's screen, serial console, screenshots (PICTURE) and IP addresses. The screen and
+ * console work even without a guest network.
  */
 record GuestResource(ApiContext api) implements Resource {
-    /** The WebSocket subprotocol for a raw byte stream. Some browser-based viewers request it. */
+    /** Some browser-based viewers request this WebSocket subprotocol. */
     private static final String BINARY_SUBPROTOCOL = "binary";
 
     @Override

@@ -30,8 +30,8 @@ record HardwareResolver(ClusterReader reader) {
     private static final int SLOTS_MIN_CLUSTER_VERSION = 4;
 
     /**
-     * Resolves the hardware of a new VM. While the cluster version is too old for hardware
-     * settings, omitted settings stay unspecified, so that nodes on an old release can run the VM.
+     * Resolves the hardware of a new VM. Until all nodes support hardware settings, omitted
+     * settings stay unspecified, so that nodes on an old release can run the VM.
      */
     VmSpec forNewVm(VmSpec spec) {
         var automaticValues =
@@ -101,9 +101,8 @@ record HardwareResolver(ClusterReader reader) {
     }
 
     /**
-     * Rejects a specification that sets device slots, a boot order or CPU flags, unless all nodes
-     * support these settings. Without that support, the specification cannot even be sent to a
-     * server for validation.
+     * Until all nodes support device slots, boot orders and CPU flags, a specification that uses
+     * them cannot even be sent to a server for validation.
      */
     void requireSupportedByCluster(VmSpec spec) {
         if (spec.slots().isEmpty()

@@ -28,8 +28,8 @@ import java.util.stream.IntStream;
  */
 record PlacementValidator(ClusterReader reader) {
     /**
-     * Rejects a placement that names an unknown server. Otherwise a typo could leave the VM waiting
-     * for a server that does not exist.
+     * Throws if the VM's placement names an unknown server. Otherwise a typo could leave the VM
+     * waiting for a server that does not exist.
      */
     void rejectUnknownServers(VmSpec spec) {
         var knownServers =

@@ -27,8 +27,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Serves {@code /vms/{name}/verify}, which compares the copies of a running VM's disks on its
- * primary and secondary server. The response streams the progress.
+ * Serves {@code /vms/{name}/verify}, which compares the two copies of a running VM's disks and
+ * streams the progress.
  */
 record VerifyResource(ApiContext api) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;

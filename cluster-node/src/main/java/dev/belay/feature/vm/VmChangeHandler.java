@@ -27,7 +27,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes the specification of an existing VM. The change is validated in the same way as a new VM.
+ * Changes the specification of an existing VM. The changed specification is validated like that of
+ * a new VM.
  */
 record VmChangeHandler(VmCreationHandler creationHandler) {
     /**
@@ -135,10 +136,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                         .withWarnings(specWithWarnings.warnings()));
     }
 
-    /**
-     * Checks that the server running the VM has each new ISO, because ISOs are inserted
-     * immediately.
-     */
+    /** ISOs are inserted immediately, so the VM's current server must have them. */
     private void requireNewIsosOnCurrentServer(Present state, VmSpec spec) {
         var newIsos =
                 spec.cdroms().stream()
@@ -174,7 +172,6 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         }
     }
 
-    /** Returns the current specification without the ISOs that the change ejects. */
     private static VmSpec withoutEjectedIsos(VmSpec current, VmSpec newSpec) {
         return current.withCdroms(
                 current.cdroms().stream()

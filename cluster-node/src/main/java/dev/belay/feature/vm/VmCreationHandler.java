@@ -78,7 +78,6 @@ record VmCreationHandler(
 
     record ValidatedSpec(VmSpec spec, List<String> warnings) implements Plan {}
 
-    /** A VM with the requested specification already exists and is left unchanged. */
     record AlreadyExists(Present vm) implements Plan {}
 
     HttpResponse create(HttpRequest request) {
@@ -265,8 +264,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Keeps the existing VM if {@code ifMissing} is set and the VM matches the specification
-     * ("asDescribed"). Otherwise throws a name-taken error.
+     * Keeps the existing VM if {@code ifMissing} is set and the VM matches the specification.
+     * Otherwise throws a name-taken error, whose "asDescribed" field says whether they match.
      */
     private static Plan planForExisting(Present existing, VmSpec spec, boolean ifMissing) {
         var problem = NameTakenProblem.of(existing.vm(), spec);
@@ -282,9 +281,8 @@ record VmCreationHandler(
 
     /**
      * Validates a specification and fills in missing disk formats.
-     *
-     * @param specForServers the specification that the servers check. It omits images that the VM
-     *     no longer reads.
+     * @param specForServers the version of {@code spec} that each server checks to see whether it
+     * can run the VM. It omits images that the VM no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         requireNoConflicts(spec, batch);
@@ -328,8 +326,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Warns if the start order refers to unknown VMs. An unknown name is probably a typo. It is not
-     * an error, because that VM may be created later.
+     * An unknown VM in the start order is probably a typo, but not an error, because that VM may be
+     * created later.
      */
     List<String> unknownDependencyWarnings(VmSpec spec, List<VmSpec> batch) {
         return spec.startAfter().stream()

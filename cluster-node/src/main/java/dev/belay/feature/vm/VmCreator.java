@@ -62,7 +62,7 @@ public final class VmCreator {
         return DiskReuse.findAvailable(vm, state, HandlerGroup.await(diskFilesFuture));
     }
 
-    /** Sends a request to a VM. The calling code must have validated the request. */
+    /** Sends a request that the calling code has already validated. */
     public VmState sendRequest(VmName vm, VmInput.Request request) {
         return creationHandler.sender().send(vm, request);
     }

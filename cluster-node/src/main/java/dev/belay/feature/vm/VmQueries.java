@@ -45,7 +45,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     private static final int TRANSFERS_MIN_CLUSTER_VERSION = 4;
 
     /**
-     * The timeout is short, because a response should omit the statistics rather than wait for
+     * The timeout is short, because an API response should omit the statistics rather than wait for
      * them.
      */
     private static final Duration STATISTICS_TIMEOUT = Duration.ofMillis(500);
@@ -174,7 +174,8 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     }
 
     /**
-     * Reads the console from the server that runs the VM, or else from the server that ran it last.
+     * Reads the console log from the server that runs the VM, or else from the server that ran it
+     * last.
      */
     Optional<ConsoleSelection.Console> newestConsoleLog(Present state) {
         var replies =
@@ -190,9 +191,8 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     }
 
     /**
-     * Opens a stream to the guest, on whichever server runs the VM. {@link GuestEndpoint#FILES} has
-     * a longer timeout, because the server must first wait for the guest to freeze its file
-     * systems.
+     * Opens a stream to the guest, on whichever server runs the VM. Opening {@link
+     * GuestEndpoint#FILES} freezes the guest's file systems, so it has a longer timeout.
      */
     public CompletionStage<Reply<RemoteStreams>> openGuestStreams(
             Present state, GuestEndpoint endpoint) {

@@ -10,8 +10,8 @@ import dev.belay.os.Await;
 import java.util.function.Supplier;
 
 /**
- * Stops a VM and starts it again. Both requests are committed before the response is sent, so the
- * client need not wait for the guest to shut down.
+ * Stops a VM and starts it again. The stop and start requests are both committed before the HTTP
+ * response is sent, so the client need not wait for the guest to shut down.
  */
 record VmReboot(
         VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmState.Present> currentState) {
@@ -28,10 +28,9 @@ record VmReboot(
     }
 
     /**
-     * Waits until the guest is shutting down, and then sends the start request. A stop first
-     * terminates the VM's secondary or mirror, and a start request during that step would cancel
-     * the stop. On timeout, this method sends the start request anyway and reports the reboot as
-     * canceled.
+     * Sends the start request once the guest has begun shutting down. If sent sooner, while the
+     * VM's secondary or mirror is still being terminated, the request would cancel the stop. On
+     * timeout, sends the request anyway and reports the reboot as canceled.
      */
     private VmState awaitStoppingThenStart(VmState state) {
         for (int poll = 0; poll < MAX_POLLS && !isGuestStoppingOrDown(state); poll++) {

@@ -234,7 +234,6 @@ public final class VmResource {
         return updateSpec(vm, VmChangeHandler.parseRequest(vm, request)::applyTo);
     }
 
-    /** Changes only the fields that are present in the body. */
     private HttpResponse patchSpec(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         return updateSpec(
@@ -283,7 +282,7 @@ public final class VmResource {
 
     /**
      * Rejects a start while another VM uses one of the disks. If two starts race past this check,
-     * the lock on the disk file stops the second (safety.md 21).
+     * the lock on the disk file makes the second start fail (safety.md 21).
      */
     private void rejectIfDiskIsInUse(VmName name) {
         reader.vms().stream()

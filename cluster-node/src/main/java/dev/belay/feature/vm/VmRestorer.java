@@ -107,8 +107,8 @@ public final class VmRestorer {
     }
 
     /**
-     * Creates a stopped VM. If validation fails, this method tries again with empty CD drives and
-     * returns a warning.
+     * Creates a stopped VM. If validation fails, retries with empty CD drives and returns a
+     * warning.
      */
     public Optional<String> create(ObjectNode savedSpec) {
         try {
@@ -134,9 +134,9 @@ public final class VmRestorer {
     }
 
     /**
-     * Returns the current specification, but takes the mirrored disks and the firmware and TPM
-     * settings from the saved specification. The disks' contents depend on those settings. A VM
-     * that has a generation ID gets a new ID.
+     * Returns the current specification with the mirrored disks of {@code savedSpec}. The firmware
+     * and TPM settings also come from {@code savedSpec}, because the disks' contents depend on
+     * them. Any generation ID is replaced with a new one.
      */
     static VmSpec revertedSpec(VmSpec currentSpec, VmSpec savedSpec) {
         var disks = new ArrayList<DiskSpec>();

@@ -146,7 +146,7 @@ public record VmView(
                 List.of());
     }
 
-    /** Adds a problem if the server reports that the VM's disk copies differ. */
+    /** Adds a problem if the node's report says that the VM's disk copies differ. */
     VmView withProblemsFrom(NodeReport report) {
         return report.concerns().stream()
                 .filter(concern -> concern.id().equals(Concern.diskMismatchId(name)))

@@ -97,7 +97,7 @@ sealed interface DiskSource {
         }
     }
 
-    /** Finds a disk's data at the location given in the VM description. */
+    /** Finds a disk's data at the location given in the source VM's configuration. */
     static DiskSource resolve(
             QemuSettings settings,
             VmExport export,

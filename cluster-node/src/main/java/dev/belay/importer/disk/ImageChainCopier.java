@@ -78,7 +78,6 @@ final class ImageChainCopier {
         }
     }
 
-    /** Returns an estimate of the space that the raw disk takes. */
     long estimatedRawBytes() {
         // Cap the estimate at the size of the files, because QEMU reports even the unallocated
         // blocks of a VHDX as data.

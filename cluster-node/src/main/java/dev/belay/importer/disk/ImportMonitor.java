@@ -54,9 +54,8 @@ public final class ImportMonitor {
     }
 
     /**
-     * Aborts the import unless there is space for this many more bytes. Passing 0 checks only the
-     * reserve. That check is repeated during the copy, because the final size of a compressed disk
-     * is unknown.
+     * Aborts the import unless this many more bytes fit. A compressed disk's final size is unknown,
+     * so during the copy this method is polled with 0 to keep {@link #RESERVED_BYTES} free.
      */
     void abortUnlessSpaceFor(long bytes) {
         long freeBytes = freeSpace.applyAsLong(directory);

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 
 /**
  * The VMs to import from another hypervisor's export, and the data source of each disk. Creating a
- * plan reads only metadata. Methods that access files are blocking.
+ * plan reads only metadata. Methods block while they access files.
  */
 public final class ImportPlan {
     private static final long MIB = 1 << 20;

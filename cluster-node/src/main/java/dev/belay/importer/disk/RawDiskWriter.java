@@ -10,8 +10,8 @@ final class RawDiskWriter implements AutoCloseable {
     static final int CHUNK_BYTES = 1 << 20;
 
     /**
-     * Data is flushed in small amounts. Flushing gigabytes at once would stall the server's storage
-     * for so long that it would appear to have failed.
+     * Flushing gigabytes at once would stall the server's storage for so long that it would appear
+     * to have failed.
      */
     private static final long FLUSH_INTERVAL_BYTES = 32L << 20;
 

@@ -60,7 +60,7 @@ final class TarArchives {
         try (var channel = new ReadLimitedChannel(FileChannel.open(archive));
                 var tar = new TarFile(channel)) {
             for (var entry : tar.getEntries()) {
-                // Commons Compress miscalculates the data offset of these entries.
+                // Commons Compress miscalculates the data offset of sparse entries in PAX format.
                 if (entry.isPaxGNU1XSparse()) {
                     throw new IOException("it has a sparse file in PAX format");
                 }

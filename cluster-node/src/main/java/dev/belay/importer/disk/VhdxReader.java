@@ -182,7 +182,10 @@ final class VhdxReader {
         return sectorSize;
     }
 
-    /** Returns the parent's paths on the original host; empty if there is no parent. */
+    /**
+     * Returns the paths that a differencing disk records for its parent disk on the Hyper-V host;
+     * empty if there is no parent.
+     */
     List<String> parentPaths() {
         return Stream.of("relative_path", "absolute_win32_path", "volume_path")
                 .flatMap(key -> Stream.ofNullable(parentLocator.get(key)))
@@ -258,8 +261,8 @@ final class VhdxReader {
     }
 
     /**
-     * Reads an entry. Its lowest three bits are the block's state, and its upper bits are the
-     * block's MiB-aligned file offset.
+     * An entry's lowest three bits are the block's state, and its upper bits are the block's
+     * MiB-aligned file offset.
      */
     private long readBlockTableEntry(long index) {
         if (index * Long.BYTES >= blockTable.length()) {

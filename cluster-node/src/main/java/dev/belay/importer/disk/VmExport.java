@@ -122,7 +122,10 @@ final class VmExport {
         return new VmExport(file, ovaMembers, ovf.getKey(), readBounded(ovf.getValue()));
     }
 
-    /** Reads up to one byte beyond the limit, so that the parser can detect an oversized file. */
+    /**
+     * Reads at most one byte more than {@link VmDescriptionParser} accepts, so that the parser can
+     * detect an oversized file.
+     */
     private static byte[] readBounded(FileSlice source) throws IOException {
         return source.readFirstBytes(VmDescriptionParser.MAX_BYTES + 1);
     }
@@ -217,8 +220,8 @@ final class VmExport {
     }
 
     /**
-     * Finds a referenced file. An OVF reference is tried both literally and URL-decoded, because
-     * many exporters omit the required URL encoding.
+     * Finds a file that the description refers to. A reference from an OVF file is tried both
+     * literally and URL-decoded, because many exporters omit the required URL encoding.
      */
     Optional<FileSlice> findFile(String reference) throws IOException {
         var literalMatch = findByExactName(reference);

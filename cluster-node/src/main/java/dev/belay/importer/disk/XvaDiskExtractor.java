@@ -50,11 +50,6 @@ final class XvaDiskExtractor {
         this.archive = archive;
     }
 
-    /**
-     * Writes each disk to its target file.
-     *
-     * @param targetsByDirectory the targets, keyed by the disk's directory in the archive
-     */
     static void extract(
             Path archive,
             Map<String, Target> targetsByDirectory,

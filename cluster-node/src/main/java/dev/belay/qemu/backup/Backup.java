@@ -83,8 +83,7 @@ public final class Backup {
     /**
      * Starts a backup, and returns once the state of the disks has been captured. Call this on a
      * platform thread, because unresponsive backup storage can block the thread indefinitely.
-     *
-     * @param onEarlyFailure runs if this method fails before the source has been located
+     * @param onEarlyFailure runs if this method fails before the disks have been located
      */
     public static Backup start(
             QemuSettings settings,
@@ -113,10 +112,9 @@ public final class Backup {
     }
 
     /**
-     * Starts a background task that removes any snapshot left by an earlier node process.
-     *
-     * @param isNewBackupRunning whether a new backup has started; if so, that backup removes the
-     *     stale snapshot instead
+     * Removes, in the background, any temporary disk snapshot that an earlier node process left.
+     * @param isNewBackupRunning whether a new backup of the VM is running. If so, that backup
+     * removes the stale snapshot instead.
      */
     public static void removeStaleSnapshot(Replica replica, BooleanSupplier isNewBackupRunning) {
         SnapshotHandle.removeStale(replica, isNewBackupRunning);
@@ -180,8 +178,8 @@ public final class Backup {
                     abortReason.isEmpty()
                             ? writer.prune(removalGuard)
                             : new BackupSeries.PruneResult(List.of(), List.of());
-            // Set the flag before reporting the result. The client may send its next request
-            // immediately, and that request must not find this backup still active.
+            // Set the flag before reporting the result, so that the client's next request does not
+            // find this backup active.
             isFinished = true;
             reportSuccess(pruneResult);
         } catch (IOException | RuntimeException e) {

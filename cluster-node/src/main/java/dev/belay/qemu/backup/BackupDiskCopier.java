@@ -21,7 +21,10 @@ import java.util.function.LongConsumer;
  * snapshot can be released sooner. All methods block.
  */
 final class BackupDiskCopier {
-    /** The copy's share of the reported progress. The remainder is for the checksums. */
+    /**
+     * The share of the reported progress that copying takes. Computing checksums takes the
+     * remainder.
+     */
     static final int COPY_PHASE_PERCENT = 90;
 
     private record Disk(String name, RawDisk source, DataMap dataMap) {}
@@ -32,8 +35,7 @@ final class BackupDiskCopier {
     private final Runnable throwIfCanceled;
 
     /**
-     * Creates the copy job.
-     *
+     * Creates a copier.
      * @param throwIfCanceled called several times a second; throws to cancel the work
      */
     BackupDiskCopier(
@@ -48,8 +50,7 @@ final class BackupDiskCopier {
     }
 
     /**
-     * Copies the disks. If the chain turns out to be damaged, this method copies them again as a
-     * full backup.
+     * Copies the disks, and starts over with a full backup if the chain turns out to be damaged.
      */
     void run(Map<String, RawDisk> sources) throws IOException {
         reporter.reportBytes(0, 0);
@@ -70,8 +71,8 @@ final class BackupDiskCopier {
     }
 
     /**
-     * Returns a description of the damage if an earlier backup is corrupt. In that case the new
-     * incremental copy is unusable.
+     * Returns a description of any damage to the chain, which makes the new incremental copy
+     * unusable.
      */
     private Optional<String> copyWhileVerifyingChain(List<Disk> disks) throws IOException {
         try (var chainCheck = new BackgroundVerification(writer::verifyParent)) {

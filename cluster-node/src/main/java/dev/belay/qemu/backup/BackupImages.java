@@ -40,11 +40,6 @@ final class BackupImages {
         return map;
     }
 
-    /**
-     * Saves a whole disk.
-     *
-     * @param onBytesSaved receives the number of data bytes saved so far
-     */
     void saveWholeDisk(RawDisk disk, DataMap dataMap, Path target, LongConsumer onBytesSaved)
             throws IOException {
         var convert =

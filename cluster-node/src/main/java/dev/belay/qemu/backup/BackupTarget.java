@@ -28,9 +28,8 @@ final class BackupTarget {
     record Mount(String mountPoint, String fileSystem) {
         /**
          * Finds the mount that contains a symlink-free path.
-         *
-         * @param mountInfo the lines of /proc/self/mountinfo. Field 3 is the mounted subdirectory,
-         *     field 4 is the mount point, and the type and source follow a "-".
+         * @param mountInfo the lines of /proc/self/mountinfo. Index 3 is the mounted subdirectory,
+         * index 4 is the mount point, and the type and source follow a "-".
          */
         static Mount of(Path path, List<String> mountInfo) {
             var bestMatch = new Mount("/", "unknown");
@@ -64,8 +63,7 @@ final class BackupTarget {
      * mount.
      */
     static Mount check(Path target, BackupJob job) throws IOException {
-        // Append "." to trigger any automount. Checking the plain directory path would not mount
-        // it.
+        // Append "." because the plain path would not trigger an automount.
         if (!target.isAbsolute() || !Files.isDirectory(target.resolve("."))) {
             throw unusableTargetError(
                     "directory %s does not exist. Mount the backup storage or create the directory"

@@ -80,7 +80,6 @@ final class DiskSnapshot {
         redirectGuestIoTo("cbw", SNAPSHOT_TIMEOUT);
     }
 
-    /** Exports the snapshot over NBD. */
     void addNbdExports() {
         for (var diskIndex : diskIndexes) {
             runQmp(

@@ -39,9 +39,7 @@ final class SnapshotHandle {
 
     /**
      * Starts holding the snapshot.
-     *
      * @param onLowSpace receives the reason if the snapshot is removed early
-     * @param onRemoved runs after the snapshot has been removed
      */
     SnapshotHandle(
             QemuSettings settings,
@@ -73,8 +71,8 @@ final class SnapshotHandle {
     }
 
     /**
-     * Polls the free disk space until the latch is counted down. If space runs low, calls {@code
-     * onLowSpace} and returns early.
+     * Blocks until {@code stopSignal} fires. If space runs low first, calls {@code onLowSpace} and
+     * returns.
      */
     static void watchFreeSpace(
             QemuSettings settings, CountDownLatch stopSignal, Consumer<String> onLowSpace) {

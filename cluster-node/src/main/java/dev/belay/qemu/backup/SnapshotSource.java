@@ -84,9 +84,8 @@ public final class SnapshotSource implements BackupSource {
         if (!replica.isRunning()) {
             throw new HypervisorException(interruptedMessage(), false);
         }
-        // A fastPath disk can be backed up only from a replica that runs no QEMU. QEMU's writes to
-        // such a disk bypass the storage daemon, and would silently corrupt the snapshot. A mirror
-        // runs no QEMU unless the guest migrates to it.
+        // QEMU's writes to a fastPath disk bypass the storage daemon and would silently corrupt the
+        // snapshot. A mirror is safe, because it runs no QEMU unless the guest migrates to it.
         var manifest = replica.manifest();
         if (manifest.qemu().isPresent()
                 && manifest.spec().disks().stream()

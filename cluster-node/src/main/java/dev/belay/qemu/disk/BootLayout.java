@@ -36,7 +36,7 @@ public enum BootLayout {
     private static final String ESP_GUID = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b";
     private static final String BIOS_BOOT_GUID = "21686148-6449-6e6f-744e-656564454649";
 
-    /** Determines the layout from the start of an image. This method blocks. */
+    /** Classifies a disk image by reading its first sectors. This method blocks. */
     public static BootLayout of(QemuSettings settings, String image, String format) {
         try {
             var head = Files.createTempFile("belay-boot", ".raw");

@@ -24,8 +24,8 @@ public final class BulkQueue {
     private static final int MAX_PER_URGENCY = 3;
 
     /**
-     * Smaller jobs bypass the queue. They take seconds and should not wait behind jobs that take
-     * hours.
+     * Jobs below this size bypass the queue. They take seconds and should not wait behind jobs that
+     * take hours.
      */
     private static final long MIN_QUEUED_BYTES = 1L << 30;
 

@@ -44,7 +44,7 @@ public final class DiskChecksums implements AutoCloseable {
      */
     private static final int READER_THREADS = 4;
 
-    /** Shared, so that many resyncs at once do not overload the server. */
+    /** All disks share this pool, so that many concurrent resyncs do not overload the server. */
     private static final ExecutorService POOL =
             Executors.newFixedThreadPool(
                     READER_THREADS, Thread.ofPlatform().daemon().name("checksum-", 0).factory());
@@ -97,10 +97,7 @@ public final class DiskChecksums implements AutoCloseable {
         return SparseFile.dataChunks(path, Math.max(1, Files.size(path))).isEmpty();
     }
 
-    /**
-     * Returns the chunk size for a disk of this size. Larger disks get larger chunks, which limits
-     * the number of hashes.
-     */
+    /** Larger disks get larger chunks, which limits the number of hashes. */
     public static long chunkSize(long diskSize) {
         long chunkSize = MIN_CHUNK_BYTES;
         while (chunkCount(diskSize, chunkSize) > MAX_CHUNKS) {
@@ -270,7 +267,7 @@ public final class DiskChecksums implements AutoCloseable {
         return hash.result();
     }
 
-    /** Returns the hashes, concatenated in chunk order. */
+    /** The hashes are in chunk order. */
     public ByteBuffer concatenatedHashes() {
         return hashes.asReadOnlyBuffer();
     }

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates and enlarges the local copies of a VM's mirrored disks. A new copy is either empty or
- * initialized from its image. A marker file lists the unused copies, meaning those that no guest
- * can have written to yet. All methods block.
+ * initialized from a source image. A marker file lists the unused copies, meaning those that no
+ * guest can have written to yet. All methods block.
  */
 final class DiskCopyCreator {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyCreator.class);
@@ -132,7 +132,6 @@ final class DiskCopyCreator {
         }
     }
 
-    /** Grows the copies to their specified sizes. A copy is never shrunk. */
     void enlarge(VmName vm, List<DiskSpec> disks) throws IOException {
         for (var disk : disks) {
             var diskFile = paths.diskFile(vm, disk);

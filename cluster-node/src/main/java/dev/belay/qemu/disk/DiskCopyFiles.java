@@ -91,9 +91,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Returns the specification with the source image removed from each disk that already has a
-     * local copy. Once a guest has run, the VM needs only the copies. The images may no longer be
-     * available.
+     * Returns the specification without the source image of each disk that has a local copy. Once a
+     * guest has run, the images are not needed and may be missing.
      */
     public VmSpec withoutUnneededImages(VmSpec spec) throws IOException {
         return DiskCopyMarkers.isUnused(markers.readMarker(spec.name()))
@@ -330,8 +329,7 @@ public final class DiskCopyFiles {
                             .formatted(vm, syncedEpoch.get(), epoch),
                     true);
         }
-        // Determine the sizes before changing anything. If this fails because an image is
-        // unreadable, the existing copy stays usable.
+        // Determine the sizes first, so that an unreadable image leaves the existing copy usable.
         var sizes = new ArrayList<Long>();
         for (var disk : disks) {
             sizes.add(
@@ -408,8 +406,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Merges the overlays of disks that have been detached from the VM, so that those disks are
-     * complete if they are ever reattached.
+     * Merges the overlays of detached disks, so that those disks are complete if they are ever
+     * reattached.
      */
     private void mergeOverlaysOfDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var names = disks.stream().map(DiskSpec::name).toList();

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lists and removes this server's copies of mirrored disks. This includes orphaned copies, whose
- * directory may have been renamed ("moved aside").
+ * directory may have been set aside (renamed).
  *
  * <p>Successive VMs can have the same name. Their directories are distinguished by the epoch (run
  * number) in which each directory was first used. All methods block.

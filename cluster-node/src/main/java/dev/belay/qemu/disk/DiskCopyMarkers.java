@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads and durably writes the metadata files next to a VM's mirrored disk copies. The files record
  * whether the copies are complete, the VM's first epoch on this server, and the base from which an
- * incremental resync can start. An epoch is the sequence number of one of the VM's processes.
+ * incremental resync can start. Epochs number a VM's successive QEMU processes.
  */
 final class DiskCopyMarkers {
     private static final List<String> IDENTITY_ATTRIBUTES = List.of("ino", "creationTime", "size");
@@ -35,9 +35,9 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Records that some copies are in one of the special states of {@link Kind}. The marker is
-     * written before the copies enter the state, and removed after they have left it.
-     *
+     * Records that some copies are unused, incomplete or missing writes from an overlay (see {@link
+     * Kind}). The marker is written before the copies enter that state, and removed after they have
+     * left it.
      * @param disks the names of the affected disks
      */
     record Marker(Kind kind, Epoch epoch, List<String> disks) {
@@ -293,8 +293,8 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Removes the rollback marker. The caller must write the {@code FILLING} marker first, so that
-     * the outdated copies never appear usable.
+     * Undoes {@link #markRolledBack}. The caller must write the {@code FILLING} marker first, so
+     * that the outdated copies never appear usable.
      */
     void clearRolledBack(VmName vm) throws IOException {
         Files.deleteIfExists(paths.rollbackFile(vm));

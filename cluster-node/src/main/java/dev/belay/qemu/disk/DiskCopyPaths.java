@@ -94,8 +94,8 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns the marker file, which records why the copies are not ready for use. Ready copies
-     * have no marker.
+     * Returns the file that records why the copies are not ready for use. It is absent if they are
+     * ready.
      */
     Path notReadyMarkerFile(VmName vm) {
         return directory(vm).resolve(NOT_READY_MARKER_FILE);
@@ -110,8 +110,8 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns the file that records the epoch of the last completed sync. Unlike the {@link
-     * #notReadyMarkerFile}, this file is kept after the sync.
+     * Returns the file that records the epoch of the last completed sync. Unlike the not-ready
+     * marker, it outlives the sync.
      */
     Path syncedEpochFile(VmName vm) {
         return directory(vm).resolve(SYNCED_EPOCH_FILE);
@@ -151,8 +151,7 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns an unused path for setting aside a VM's disks from a cluster that this server has
-     * left.
+     * Returns an unused path for setting aside a VM's disks after this server has left its cluster.
      */
     Path directoryForPreviousCluster(VmName vm) {
         return IntStream.iterate(1, i -> i + 1)
@@ -167,8 +166,7 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns the temporary directory that is used while {@code vm} inherits the disks of {@code
-     * originVm}.
+     * Returns the temporary directory that is used while {@code vm} inherits another VM's disks.
      */
     Path stagingDirectory(VmName vm, Epoch epoch, VmName previousOwner) {
         return root.resolve(vm + SET_ASIDE_INFIX + epoch + PREVIOUS_OWNER_INFIX + previousOwner);
@@ -267,8 +265,8 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns the metadata files in deletion order. The marker comes last, because an interrupted
-     * removal is retried only if the marker still exists.
+     * Returns the metadata files in deletion order. The not-ready marker comes last, because an
+     * interrupted removal is retried only if that marker still exists.
      */
     static List<Path> metadataFiles(Path directory) {
         return Stream.of(

@@ -44,9 +44,8 @@ public final class DiskCopySpace {
     public record Insufficient(String reason) implements CapacityResult {}
 
     /**
-     * Checks whether the disk fits. A thin disk's size is compared with the file system's total
-     * capacity. The free space is not used for that comparison, because it may change before the
-     * disk is created.
+     * Checks whether the disk fits. A thin disk is compared with the file system's total capacity,
+     * because the free space may change before the disk is created.
      */
     public CapacityResult checkCapacity(VmName vm, DiskSpec disk) throws IOException {
         long sizeBytes = qemuImg.sizeBytes(disk);
@@ -122,10 +121,7 @@ public final class DiskCopySpace {
                 .filter(_ -> neededBytes > freeBytes);
     }
 
-    /**
-     * Preallocates the disk's space if the specification requests preallocation. Returns an error
-     * message on failure.
-     */
+    /** Returns an error message if preallocation fails. */
     static Optional<String> preallocateIfRequested(QemuImg qemuImg, Path diskFile, DiskSpec disk)
             throws IOException {
         var preallocationProblem =

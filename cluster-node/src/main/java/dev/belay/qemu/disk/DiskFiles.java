@@ -75,10 +75,6 @@ public final class DiskFiles {
                 .toList();
     }
 
-    /**
-     * Prepares the disks for a VM start: creates the ephemeral disks and readies the local copies
-     * of mirrored disks.
-     */
     public void prepareForStart(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
         prepareForStart(spec, epoch, history, CopyMonitor.NONE);
     }
@@ -104,15 +100,14 @@ public final class DiskFiles {
     }
 
     /**
-     * Returns the indexes of the writable disks on shared storage, which only one server may use at
-     * a time.
+     * Returns the indexes of the writable shared disks, which only one server may use at a time.
      */
     public static List<Integer> writableSharedDiskIndexes(VmSpec spec) {
         return diskIndexes(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
     }
 
     /**
-     * Returns the indexes of the disks that the target QEMU cannot open until a migration has
+     * Returns the indexes of the disks that a migration target cannot open until the migration has
      * completed.
      */
     public static List<Integer> indexesOpenedAfterMigration(VmSpec spec) {

@@ -27,8 +27,8 @@ public final class DiskSensor implements Sensor {
     private final Path disksDir;
 
     /**
-     * A refresh rereads the current mounts, but not fstab. If fstab were reread, a newly added
-     * entry would count as a failure until the administrator mounted it.
+     * The fstab is read only once. Otherwise, a new entry would count as a failure until the
+     * administrator mounted it.
      */
     private final Mounts mounts = Mounts.read();
 

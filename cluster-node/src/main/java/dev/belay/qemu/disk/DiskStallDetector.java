@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 public final class DiskStallDetector {
     private static final Logger log = LoggerFactory.getLogger(DiskStallDetector.class);
 
-    /** The name is not a valid VM name, so the file cannot collide with a VM's directory. */
+    /** No VM can have this name, so the probe file cannot collide with a VM's directory. */
     static final String PROBE_FILE = ".watch";
 
     private static final int BLOCK_BYTES = 4096;
@@ -83,8 +83,7 @@ public final class DiskStallDetector {
         } finally {
             isPolling.set(false);
         }
-        // Call start() again, because another thread's call was ignored if it came just before the
-        // flag was cleared.
+        // Make up for any start() call that was ignored just before isPolling was cleared.
         start();
     }
 

@@ -18,15 +18,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles the disk copies that deleted VMs have left on this server. The copies are the user's data
- * and must be preserved. When a new VM with the same name needs their directory, the directory is
+ * Handles the disk copies that former (deleted) VMs have left on this server. The copies are the
+ * user's data and must be preserved. When a new VM with the same name needs their directory, it is
  * renamed ("set aside"). It is moved back if a VM inherits the disks.
  *
- * <p>VMs with the same name are distinguished by their epochs (instance numbers). The first epoch
- * recorded in a directory identifies the VM that owns it.
+ * <p>Epochs (instance numbers) distinguish VMs with the same name: the first epoch recorded in a
+ * directory identifies its owner.
  *
- * <p>A {@link Marker} file records that copies are incomplete, are unused, or have their latest
- * writes in overlay files.
+ * <p>A {@link Marker} file records that copies are incomplete, unused, or OVERLAID (their latest
+ * writes are in overlay files).
  *
  * <p>All methods block.
  */
@@ -68,8 +68,7 @@ final class FormerVmDisks {
     }
 
     /**
-     * Transfers disks to this VM from a former VM that had a different name. The disks pass through
-     * a staging directory, so that the transfer can resume after a crash.
+     * The disks pass through a staging directory, so that the transfer can resume after a crash.
      */
     private void inheritFromDifferentlyNamedVm(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
             throws IOException {
@@ -194,9 +193,8 @@ final class FormerVmDisks {
     }
 
     /**
-     * Merges any overlays if possible.
-     *
-     * @return a log message suffix that describes the state of the disks
+     * Merges any overlay files that hold the latest writes into the disks. Returns a log message
+     * suffix that describes the resulting state of the disks.
      */
     private String tryMergeOverlays(VmName vm, Optional<Marker> marker) throws IOException {
         if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)

@@ -73,9 +73,9 @@ public record ImageDependencies(
 
     /**
      * Throws if the file is under one of Belay's private paths, which include the mirrored and
-     * ephemeral disks of all VMs. The storage daemon gets access to every file that the image's
-     * header names. A compromised daemon could add a private file to that header, and would gain
-     * access to the file at the VM's next start.
+     * ephemeral disks of all VMs. The storage daemon gets access to every file listed in the
+     * image's header. Without this check, a compromised daemon could add a private file to the
+     * header and gain access to it at the VM's next start.
      */
     private static void rejectPrivateFile(QemuSettings settings, DiskSpec disk, Path file)
             throws IOException {

@@ -53,10 +53,7 @@ public record ImagePaths(Path root, UefiFiles uefi) {
                 : pathOrImageName;
     }
 
-    /**
-     * Returns an error message if the path refers to a cluster image that is not on this server
-     * yet.
-     */
+    /** Returns an error message if the file is a cluster image that is not on this server yet. */
     public Optional<String> missingImageProblem(String file) {
         var path = Path.of(file);
         return root.equals(path.getParent()) && !Files.exists(path)

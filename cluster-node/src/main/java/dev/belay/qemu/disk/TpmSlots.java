@@ -49,10 +49,8 @@ public final class TpmSlots {
     }
 
     /**
-     * Returns the saved state, or empty if no save was ever completed. An all-zero second slot
-     * shows that no save was completed, because the first save on a new disk ends by writing that
-     * slot.
-     *
+     * Returns the saved state, or empty if no save was ever completed. In that case the second slot
+     * is all zeros, because the first save writes it last.
      * @param content the first bytes of the disk, which contain the slots
      * @throws IOException if a state was saved, but no slot is intact
      */

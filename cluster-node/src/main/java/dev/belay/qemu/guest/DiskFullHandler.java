@@ -24,8 +24,8 @@ public final class DiskFullHandler {
     private static final long MIN_FREE_BYTES = 1024 * 1024;
 
     /**
-     * The write is retried periodically even if no free space is found. The free space is not a
-     * reliable guide, because the error may have another cause, such as a quota.
+     * The guest's failed write is retried periodically regardless of free space, because the error
+     * may have another cause, such as a quota.
      */
     private static final int POLLS_PER_FORCED_RETRY = 15;
 

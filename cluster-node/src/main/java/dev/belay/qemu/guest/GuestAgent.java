@@ -83,7 +83,6 @@ public final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /** Synchronizes with the agent, skipping replies left over from earlier sessions. */
     private void handshake() throws IOException {
         long syncId = ThreadLocalRandom.current().nextLong(1, Integer.MAX_VALUE);
         send("guest-sync", JSON.createObjectNode().put("id", syncId));
@@ -119,10 +118,7 @@ public final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /**
-     * Thaws the file systems. If none is frozen, this method succeeds even when the agent rejects
-     * the command.
-     */
+    /** Succeeds even when the agent rejects the command, provided that nothing is frozen. */
     public void thawFileSystems() throws IOException {
         var reply = execute("guest-fsfreeze-thaw");
         if (!reply.has("return") && areFileSystemsFrozen()) {
@@ -130,10 +126,7 @@ public final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns whether the file systems are frozen. The result is false if the agent does not
-     * support freezing.
-     */
+    /** Returns false if the agent does not support freezing. */
     public boolean areFileSystemsFrozen() throws IOException {
         send("guest-fsfreeze-status", JSON.createObjectNode());
         return readReply().path("return").asText().equals("frozen");

@@ -10,9 +10,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects a paused guest that will not resume by itself. Such a pause has two causes. One is an
- * internal QEMU error, such as a KVM failure. The other is a disk failure while replication is
- * being shut down.
+ * Detects a paused guest that will not resume by itself. The cause is either an internal QEMU
+ * error, such as a KVM failure, or a disk failure while replication is being shut down.
  *
  * <p>QEMU sends the same STOP event for every kind of pause. If a pause persists, this class
  * queries QEMU's status to find the cause.
@@ -24,9 +23,7 @@ public final class GuestStopMonitor {
 
     public static final String STATUS_SHUTDOWN = "shutdown";
 
-    /**
-     * This exceeds the routine pause for a COLO checkpoint, so checkpoints do not trigger a query.
-     */
+    /** A COLO checkpoint pauses the guest for less than this, so it does not trigger a query. */
     private static final Duration QUERY_DELAY = Duration.ofMillis(500);
 
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);

@@ -17,10 +17,8 @@ import java.util.Map;
 
 /**
  * Supplies defaults for fields that are missing from a JSON file written by an earlier version.
- * Jackson would otherwise set them to null.
- *
- * <p>The constructor takes a sample instance of each supported record class. The sample's values
- * are the defaults.
+ * Jackson would otherwise set them to null. The defaults come from a sample instance of each record
+ * class.
  */
 final class MissingFieldDefaults extends BeanDeserializerModifier {
     private static final long serialVersionUID = 1;

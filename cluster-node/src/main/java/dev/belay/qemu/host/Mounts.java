@@ -26,7 +26,6 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
         return of(readLines(FSTAB), readLines(PROC_MOUNTS));
     }
 
-    /** Returns a copy with the current mounts, without rereading /etc/fstab. */
     public Mounts withCurrentMounts() {
         return new Mounts(expected, parseMountPoints(readLines(PROC_MOUNTS)));
     }
@@ -66,10 +65,7 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
                 : Optional.empty();
     }
 
-    /**
-     * Looks up the directory's mount point in /etc/fstab. Returns that mount point only if nothing
-     * is mounted on it.
-     */
+    /** Returns the directory's mount point from /etc/fstab if nothing is mounted on it. */
     public Optional<Path> findMissingMount(Path directory) {
         if (mounted.isEmpty()) {
             // An empty set means that the current mounts could not be read.

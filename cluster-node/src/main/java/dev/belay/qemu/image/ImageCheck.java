@@ -122,8 +122,8 @@ public final class ImageCheck {
     }
 
     /**
-     * Returns a problem if the image or a file in its backing chain is truncated. If Belay creates
-     * the disk from the image, a file that is locked for writing is a problem too.
+     * Returns a problem if the image or one of its backing files is truncated. If Belay creates the
+     * disk from the image, a write lock on any of them is also a problem.
      */
     public Optional<String> problemForNewDisk(DiskSpec disk, String path) {
         var file = path;
@@ -156,7 +156,8 @@ public final class ImageCheck {
     }
 
     /**
-     * Returns why a readable file cannot be used in a CD drive, or empty if no problem is found.
+     * Returns why a file cannot be used as an ISO. The caller must have checked that it is
+     * readable.
      */
     public Optional<String> isoProblem(String drive, String path) {
         return isoContentProblem(Path.of(path))
@@ -197,7 +198,7 @@ public final class ImageCheck {
                     currentImage
                             .path("full-backing-filename")
                             .asText(currentImage.path("backing-filename").asText());
-            // The chain ends here, or continues at a URL that QEMU resolves itself.
+            // There is no further backing file, or it is a URL that QEMU resolves itself.
             if (!file.startsWith("/")) {
                 return Optional.empty();
             }

@@ -52,9 +52,8 @@ public final class ImageTruncationCheck {
     }
 
     /**
-     * Describes the problem, or returns empty if none was found. The caller must prepend the
-     * image's name to form a sentence.
-     *
+     * Describes why the image is truncated or unreadable, or returns empty if no problem was found.
+     * The caller must prepend the image's name to form a sentence.
      * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {
@@ -91,7 +90,6 @@ public final class ImageTruncationCheck {
         }
     }
 
-    /** Like {@link #findProblem}, but lets {@code qemu-img check} run to completion. */
     Optional<String> findProblemWithoutTimeout(Path image, String format) {
         return findProblem(image, format, command -> hasPassed(command.toTool().run()));
     }

@@ -39,10 +39,10 @@ public final class QemuImgCommand {
     }
 
     /**
-     * Writes runs of zeros shorter than 1 MiB as data, because each hole slows down later syncs. If
-     * the copy might then exceed the free space, holes of at least 64 KiB are kept.
-     *
-     * @param dataBytes the allocated size of the source, counted in 64 KiB clusters
+     * Writes zero-filled ranges shorter than 1 MiB as data instead of leaving holes, because each
+     * hole slows down later syncs. If the output file might then exceed {@code freeBytes}, this
+     * applies only to ranges shorter than 64 KiB.
+     * @param dataBytes the total size of the source's allocated 64 KiB clusters
      */
     public QemuImgCommand withoutSmallHoles(long dataBytes, long diskBytes, long freeBytes) {
         long worstCaseBytes = Math.min(diskBytes, dataBytes * CLUSTERS_PER_MIB);

@@ -25,8 +25,8 @@ public final class DomainCheck {
      * Returns the reasons why this server's hypervisor cannot run the VM. For a VM that is not
      * adopted, this checks only the hypervisor type.
      *
-     * <p>One such reason is that the VM was started outside Belay. libvirt keeps a status XML for
-     * each running VM, and that XML contains {@code belay:start} only if Belay started the VM.
+     * <p>A VM also cannot run if it is already running outside Belay. libvirt keeps a status XML
+     * for each running VM, and that XML contains {@code belay:start} only if Belay started the VM.
      */
     public static List<String> problems(VmSpec spec) {
         if (spec.runsOnXen() != XenHost.isDom0()) {
@@ -63,8 +63,8 @@ public final class DomainCheck {
     }
 
     /**
-     * Returns a warning if libvirt was used to pause the running VM or to change its devices. A
-     * device added that way bypasses Belay's disk mirroring and packet filtering.
+     * Returns a warning if the running VM was paused, or its devices were changed, directly in
+     * libvirt. A device added that way bypasses Belay's disk mirroring and packet filtering.
      */
     public static Optional<String> externalChangeWarning(AdoptedDomain adopted, String statusXml) {
         if (statusXml.contains("<domstatus state='paused' reason='user'")) {

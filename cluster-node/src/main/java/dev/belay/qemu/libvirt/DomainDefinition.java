@@ -152,8 +152,8 @@ public final class DomainDefinition {
     }
 
     /**
-     * Returns the name of the TPM's profile, if any. The profile name "null" is treated as no
-     * profile, because it only selects the state format of libtpms 0.9.
+     * The profile named "null" counts as no profile, because it only selects the state format of
+     * libtpms 0.9.
      */
     public Optional<String> tpmProfile() {
         return nonBlank(domain.attribute("devices/tpm/backend/profile", "name"))
@@ -258,8 +258,8 @@ public final class DomainDefinition {
     }
 
     /**
-     * Returns the path of the disk's file or block device. At most one of the two attributes is
-     * set.
+     * Returns the path of the disk's file or block device. At most one of the attributes {@code
+     * file} and {@code dev} is set.
      */
     static String sourcePath(XmlElement disk) {
         return disk.attribute("source", "file") + disk.attribute("source", "dev");

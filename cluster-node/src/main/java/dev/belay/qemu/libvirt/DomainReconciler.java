@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Keeps this server's libvirt domains consistent with the cluster's adopted VMs, which libvirt
  * launches under Belay's control. Each VM's domain is claimed (marked as managed by Belay),
  * defined, and then tested with a {@link TrialStart}. A domain is abandoned (removed from libvirt)
- * when its VM leaves the cluster. This class blocks and is not thread-safe.
+ * when its VM leaves the cluster. The methods block and are not thread-safe.
  */
 public final class DomainReconciler {
     private static final Logger log = LoggerFactory.getLogger(DomainReconciler.class);
@@ -165,9 +165,8 @@ public final class DomainReconciler {
     }
 
     /**
-     * Returns true if third-party libvirt hooks are installed, in which case trial starts run less
-     * often. Each trial start runs those hooks, and a hook may disturb the real VM on another
-     * server.
+     * Trial starts run less often if other software has installed libvirt hooks, because each trial
+     * runs those hooks, and a hook may disturb the real VM on another server.
      */
     private static boolean hasThirdPartyHooks() {
         return !new LibvirtHook(Virsh.local()).thirdPartyHooks().isEmpty();

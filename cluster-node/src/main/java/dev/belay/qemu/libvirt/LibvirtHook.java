@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Installs Belay's libvirt hook, and an AppArmor rule for Belay's sockets. The hook allows a
- * Belay-controlled VM to start only if Belay has issued a single-use ticket for that start.
+ * Installs Belay's libvirt hook, and an AppArmor rule for Belay's sockets. The hook refuses to
+ * start a Belay-controlled VM without a single-use ticket from Belay.
  */
 public record LibvirtHook(Virsh virsh) {
     static final String REFUSAL_MESSAGE = "Belay protects this VM";

@@ -23,8 +23,8 @@ final class LibvirtStartWaiter {
     private LibvirtStartWaiter() {}
 
     /**
-     * Runs the call, and interrupts it once {@code allocatedMemory} has not grown for {@code
-     * stallTimeout}.
+     * Runs {@code startCall}, and interrupts it once {@code allocatedMemory} has not grown for
+     * {@code stallTimeout}.
      */
     static Tool.Result await(
             Supplier<Tool.Result> startCall, LongSupplier allocatedMemory, Duration stallTimeout) {
@@ -53,8 +53,8 @@ final class LibvirtStartWaiter {
     }
 
     /**
-     * Returns the memory use of the process whose PID is in the file, or 0 if there is no such
-     * process.
+     * Returns the memory use of the process that {@code pidFile} identifies, or 0 if there is no
+     * such process.
      */
     static long allocatedKiB(Path pidFile) {
         try {

@@ -62,13 +62,11 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Writes a {@link DomainClaim}, which marks the domain as controlled by Belay. From then on,
-     * libvirt starts the domain only at Belay's request.
+     * Writes a {@link DomainClaim}, after which libvirt starts the domain only at Belay's request.
      *
-     * <p>The claim's {@code appliedHash} is empty while the adoption is incomplete. It is then
-     * "none" until Belay applies a definition, and afterward the hash of that definition. The claim
-     * also holds the hash of the XML that libvirt stored for the definition.
-     *
+     * <p>The claim's {@code appliedHash} is empty during the adoption, and "none" if the VM is
+     * adopted but Belay has not yet defined it in libvirt. {@link #redefine} stores the real
+     * hashes.
      * @param isAdopted whether the VM is already registered in the cluster
      */
     public void claim(VmSpec spec, boolean isAdopted) throws IOException {
@@ -182,9 +180,9 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Deletes Belay's claim on the domain. If the adoption was complete and the domain was not
-     * released manually, this method also removes the domain from libvirt. Starting the domain here
-     * would be unsafe, because its disks are stale or in use elsewhere.
+     * Deletes Belay's claim. A fully adopted domain must not start here afterward, because its
+     * disks are stale or in use elsewhere. It is therefore also removed from libvirt, unless it was
+     * released manually.
      */
     public void abandon() throws IOException {
         var claim = DomainClaim.read(uuid);

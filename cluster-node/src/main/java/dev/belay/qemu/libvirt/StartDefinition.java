@@ -37,10 +37,8 @@ public final class StartDefinition {
     }
 
     /**
-     * Adapts the domain for QEMU.
-     *
-     * @param extraQemuArguments additional QEMU arguments, which must create one block node per disk: {@code
-     *     vd0}, {@code vd1} and so on
+     * Adapts the domain for QEMU. The extra arguments must create one block node per disk: {@code
+     * vd0}, {@code vd1} and so on.
      */
     public StartDefinition forQemu(List<String> taps, List<String> extraQemuArguments) {
         domain.setAttribute("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");
@@ -139,7 +137,6 @@ public final class StartDefinition {
                 .setAttribute("value", value);
     }
 
-    /** Adapts the domain for Xen, with a block device for each disk. */
     public StartDefinition forXen(List<String> vifs, List<Path> blockDevices) {
         // Disable automatic restarts. Xen would create a new domain, whose NIC would bypass Belay's
         // packet filter.
@@ -164,7 +161,7 @@ public final class StartDefinition {
     }
 
     /**
-     * Writes the output of the first serial port to the file, unless that port already has a log
+     * Logs the output of the first serial port to {@code file}, unless that port already has a log
      * file.
      */
     public StartDefinition withSerialLog(Path file) {

@@ -16,9 +16,8 @@ import java.util.stream.Stream;
  * The files for one start of a VM through libvirt: a directory for QEMU, and a single-use ticket
  * file. {@link LibvirtHook} refuses the start if the ticket file is missing.
  *
- * <p>AppArmor lets every VM access all of these directories. To keep other VMs out, each directory
- * has a random name that they cannot guess.
- *
+ * <p>AppArmor lets every VM access every start directory. Each directory therefore has a random
+ * name, which other VMs cannot guess.
  * @param ticket the random name of the directory and of the ticket file
  */
 public record StartDirectory(String ticket) {
@@ -30,7 +29,6 @@ public record StartDirectory(String ticket) {
         return new StartDirectory(UUID.randomUUID().toString());
     }
 
-    /** Returns the directory that a symbolic link points to. */
     public static Optional<StartDirectory> fromLink(Path link) {
         try {
             return Optional.of(

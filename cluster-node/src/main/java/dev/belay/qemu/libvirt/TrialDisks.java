@@ -53,7 +53,10 @@ final class TrialDisks implements Closeable {
         return blockNodes.stream().flatMap(blockNode -> Stream.of("-blockdev", blockNode)).toList();
     }
 
-    /** Serves only a minimal NBD handshake, which is enough because no device uses the export. */
+    /**
+     * Acts as an NBD server for QEMU. A minimal handshake is enough, because no guest device uses
+     * the NBD block node.
+     */
     private void serveHandshake() {
         var handshake =
                 ByteBuffer.allocate(HANDSHAKE_BYTES)

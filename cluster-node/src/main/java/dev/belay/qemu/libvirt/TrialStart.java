@@ -95,9 +95,8 @@ public final class TrialStart {
     }
 
     /**
-     * Starts the domain once, and returns true if libvirt ran the hook. The hook allows a start
-     * only if a ticket file exists, and then deletes that file. If the file is gone after the
-     * start, the hook has run.
+     * Starts the domain once, and returns whether libvirt ran the hook. The hook requires a ticket
+     * file and deletes it, so a missing ticket shows that it ran.
      */
     private static boolean startAndCheckHook(
             LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {

@@ -142,7 +142,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
                 execute("destroy", uuid);
             }
         } catch (HypervisorException e) {
-            // The domain may have exited in the meantime.
+            // Ignore the failure if the domain has exited in the meantime.
             if (isStartedByBelay(domain)) {
                 throw e;
             }

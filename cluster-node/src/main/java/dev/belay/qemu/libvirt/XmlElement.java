@@ -63,10 +63,7 @@ record XmlElement(Element element) {
         return !findAll(path).isEmpty();
     }
 
-    /**
-     * Returns the attribute's value. All getters of this class return an empty string for a missing
-     * value.
-     */
+    /** Like all getters of this class, returns an empty string for a missing value. */
     String attribute(String name) {
         return element.getAttribute(name);
     }

@@ -6,13 +6,12 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * Tracks a lockstep primary's checkpoints by observing QEMU's STOP and RESUME events. A checkpoint
- * is a brief pause in which the guest's state is copied to the secondary. This class is
+ * Tracks a lockstep primary's checkpoints by observing QEMU's STOP and RESUME events. This class is
  * thread-safe.
  *
  * <p>QEMU's checkpoint delay sets the interval from one STOP to the next. In measurements, QEMU
- * kept to that interval within about 30 ms. An earlier checkpoint has one of two causes: Belay
- * forced it, or the outputs of the primary and the secondary diverged.
+ * kept to that interval within about 30 ms. If a checkpoint comes sooner, either Belay forced it,
+ * or the outputs of the primary and the secondary diverged.
  */
 public final class CheckpointTracker {
     private static final int HISTORY_SIZE = 64;
@@ -59,7 +58,7 @@ public final class CheckpointTracker {
         isNextStopForced = true;
     }
 
-    /** Records the delay that QEMU already uses, without expecting a checkpoint. */
+    /** Records the delay that QEMU already uses. The next checkpoint is not marked as forced. */
     synchronized void recordExistingDelay(Duration delay) {
         delayNanos = delay.toNanos();
     }

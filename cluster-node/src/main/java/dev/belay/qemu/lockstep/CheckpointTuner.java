@@ -100,7 +100,7 @@ public final class CheckpointTuner {
                     sample.onDemandCheckpoints(),
                     sample.checkpoints(),
                     latencyBudget().toMillis());
-            // Clear the cached delay, so that the next poll queries QEMU if the change below fails.
+            // If the change below fails, the next poll must query QEMU.
             cachedDelay = Optional.empty();
             synchronized (delayLock) {
                 checkpoints.onDelayChanged(nextDelay);
@@ -126,8 +126,8 @@ public final class CheckpointTuner {
             checkpoints.onCheckpointForced();
             setDelay(shortTimeoutQmp, queryDelay(shortTimeoutQmp));
         }
-        // A checkpoint that was already in progress also counts. The guest has been paused since
-        // that checkpoint began, so the checkpoint contains the guest's latest state.
+        // A checkpoint in progress also counts: it contains the latest state, because the guest has
+        // been paused since it began.
         if (!Await.until(CHECKPOINT_TIMEOUT, () -> checkpoints.checkpointCount() > initialCount)) {
             throw new HypervisorException(
                     replica.replicaId()

@@ -22,8 +22,8 @@ import java.util.stream.Stream;
  */
 public final class ColoNicFilters {
     /**
-     * QEMU connects asynchronously only if reconnecting is enabled. An actual reconnect would
-     * silently lose packets. A delay of a whole day prevents reconnects in practice.
+     * QEMU connects asynchronously only if reconnecting is enabled, but an actual reconnect would
+     * silently lose packets. With a delay of one day, no reconnect happens in practice.
      */
     private static final long RECONNECT_DELAY_MILLIS = 86_400_000;
 
@@ -33,12 +33,11 @@ public final class ColoNicFilters {
     private final ReplicaFiles files;
 
     /**
-     * For each NIC, the ID of an existing filter, if any. That filter is the TCP rewriter if this
-     * QEMU used to be a secondary, and otherwise the redirector through which {@link
-     * Ipv6HoldFilter} injects frames.
+     * The filter that each NIC already has. This is the TCP rewriter if this QEMU used to be a
+     * secondary, and otherwise the redirector of {@link Ipv6HoldFilter}, if any.
      *
-     * <p>The new filters are inserted before the existing filter. Outgoing packets traverse the
-     * list backward. They pass the existing filter first, and are compared afterward.
+     * <p>New filters are inserted before the existing filter. Outgoing packets traverse the filter
+     * list backward, so they pass the existing filter before they are compared.
      */
     private final Map<Integer, String> existingFilterIdByNic = new HashMap<>();
 

@@ -65,8 +65,9 @@ public final class ColoSecondary {
     }
 
     /**
-     * Exports the disks and returns the port. QEMU cannot report an automatically assigned port, so
-     * this method picks a free port itself, and retries if another process takes the port first.
+     * Exports the disks and returns the NBD server's port. If the kernel assigned that port, QEMU
+     * could not report it. This method therefore picks a free port itself, and retries if another
+     * process takes the port first.
      */
     private int startNbdServer(PairQmp qmp, String host) {
         for (var attempt = 1; ; attempt++) {

@@ -56,8 +56,8 @@ public final class DirtyTrackingWorkaround {
     }
 
     /**
-     * Asks QEMU whether the guest is emulated. Call this before pausing the guest, so that the
-     * query does not lengthen the pause.
+     * Asks QEMU whether the guest is emulated. Call this before pausing the guest, to keep the
+     * pause short.
      */
     public void detectEmulation() {
         emulated = !qmp.run("query-accelerators").path("enabled").asText().equals("kvm");

@@ -203,7 +203,10 @@ final class HeldFrames {
         return messages;
     }
 
-    /** Returns a message in the redirector's format, positioned at its frame. */
+    /**
+     * Allocates a message for QEMU's filter-redirector. The buffer's position is at the start of
+     * the frame.
+     */
     private static ByteBuffer allocateMessage(int qemuHeaderBytes, int frameBytes) {
         return ByteBuffer.allocate(2 * Integer.BYTES + qemuHeaderBytes + frameBytes)
                 .putInt(qemuHeaderBytes + frameBytes)

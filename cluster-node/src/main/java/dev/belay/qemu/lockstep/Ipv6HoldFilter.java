@@ -48,8 +48,8 @@ public final class Ipv6HoldFilter {
     }
 
     /**
-     * Starts holding IPv6 frames. Call this before output comparison begins. After a node restart,
-     * the existing filters are reused.
+     * Starts holding IPv6 frames. Call this before COLO starts comparing the output of the primary
+     * and the secondary. After a node restart, the existing filters are reused.
      */
     public synchronized void start() throws IOException {
         if (isStopped) {
@@ -87,8 +87,8 @@ public final class Ipv6HoldFilter {
     }
 
     /**
-     * Stops holding frames and releases those that are being held. Call this once the guest runs
-     * without a secondary. This method is idempotent.
+     * Releases all frames and stops holding new ones. Call this once the guest runs without a
+     * secondary. This method is idempotent.
      */
     public synchronized void stop() {
         isStopped = true;

@@ -24,12 +24,11 @@ import java.util.List;
  * All methods block.
  */
 public final class MigrationSource {
-    /** The indexes of the disks that are not shared with the target. */
     private final List<Integer> diskIndexesToCopy;
 
     /**
-     * Keeps the migration from completing while the coordinator node is unreachable. That node
-     * decides on which server the guest resumes, so the guest would stay paused without it.
+     * Keeps the migration from completing while the VM's coordinator, the node that decides where
+     * the guest resumes, is unreachable. The guest would otherwise stay paused.
      */
     private final Runnable throwIfCoordinatorUnreachable;
 

@@ -62,8 +62,6 @@ public final class MigrationTarget {
     /**
      * Resumes the guest after the cluster has committed the migration. This method can be retried
      * after a failure.
-     *
-     * @param unblockNetworkOutput unblocks the guest's network output
      */
     public List<Timing> resumeGuest(Await.Step unblockNetworkOutput) throws IOException {
         var timer = new LapTimer();
@@ -93,8 +91,8 @@ public final class MigrationTarget {
     }
 
     /**
-     * Waits briefly, and returns whether the entire guest has arrived. The guest may be paused or
-     * already running.
+     * Waits briefly, and returns whether the guest's entire state has been received. The guest may
+     * be paused or already running.
      */
     public boolean hasReceivedGuest() {
         return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.runState().equals("inmigrate"));

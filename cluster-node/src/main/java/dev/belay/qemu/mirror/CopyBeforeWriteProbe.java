@@ -6,12 +6,11 @@ import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replication.PairQmp;
 
 /**
- * Checks that a backup job's copy-before-write snapshot is intact.
+ * Checks that a backup job's copy-before-write snapshot is intact. All methods are blocking.
  *
- * <p>The job copies each block before the guest overwrites it. After one such copy has failed, QEMU
- * (11.1) lets all later writes proceed without a copy. That leaves stale blocks on the target. The
- * job still ends without an error. The failure shows only when the snapshot is read. All methods
- * block.
+ * <p>The job copies each block before the guest overwrites it. Once such a copy has failed, QEMU
+ * 11.1 skips the copy for all later writes, which leaves stale blocks in the backup. The job
+ * reports no error, so only reading the snapshot reveals the failure.
  */
 final class CopyBeforeWriteProbe {
     private static final String PROBE_NODE = "probe";

@@ -19,8 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the blocks in which the peer's disk copies differ from the local copies. This is needed
- * when there is no record of which writes the peer has missed. All methods block.
+ * Finds the blocks in which a VM's disk copies on another server (the peer) differ from the local
+ * copies. This is needed when there is no record of which writes the peer has missed. All methods
+ * block.
  *
  * <p>The result is a bitmap of all blocks that must be copied. First, the bitmap starts tracking
  * the guest's writes. Then the disks are compared, and the differing blocks are added to the
@@ -100,8 +101,8 @@ public final class DiskComparison {
     }
 
     /**
-     * Returns whether the guest writes directly to the local copy. If it does not, a comparison is
-     * useless, because that copy and its bitmap miss the guest's writes.
+     * A comparison is useful only if the guest writes directly to the local copy. Otherwise that
+     * copy and its bitmap miss writes.
      */
     private boolean writesToLocalCopy(int diskIndex) {
         return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED

@@ -68,8 +68,8 @@ public final class DiskSyncJobs {
     private final Map<String, List<String>> bitmapsByNode = new HashMap<>();
 
     /**
-     * The map of data and holes of each disk that is copied in full, by disk index. It is used to
-     * compute progress.
+     * The allocated ranges of each disk that is copied in full, by disk index. Used to compute
+     * progress.
      */
     private final Map<Integer, DiskAllocation> allocationByDisk = new HashMap<>();
 
@@ -145,7 +145,7 @@ public final class DiskSyncJobs {
                     wereDisksCompared
                             ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
                             : Optional.empty();
-            // Check the peer again, because the comparison may have taken a long time.
+            // Check the peer again, because comparing the disks may have taken a long time.
             PeerReachability.requireReachable(peerAddress);
         }
         localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmapNames(localNode)));
@@ -421,7 +421,6 @@ public final class DiskSyncJobs {
         return checkedJob;
     }
 
-    /** Returns the job if it exists and has not failed. The job may have concluded normally. */
     private static JsonNode requireNoError(@Nullable JsonNode job, int diskIndex) {
         var error = errorOf(job);
         if (job == null || !error.isEmpty()) {
@@ -430,7 +429,6 @@ public final class DiskSyncJobs {
         return job;
     }
 
-    /** Returns the job's error, or an empty string if there is none. */
     private static String errorOf(@Nullable JsonNode job) {
         if (job == null) {
             return "the block job no longer exists";

@@ -45,10 +45,9 @@ public final class MirrorMonitor {
 
     /**
      * Creates a monitor.
-     *
-     * @param timeout how long the daemon may be unresponsive
-     * @param hadQuorumContactSince takes a {@code System.nanoTime} value
-     * @param mirrorHoldsOnlyValidCopy whether the mirror holds the guest's only valid disks
+     * @param timeout how long the mirror's storage daemon may be unresponsive
+     * @param hadQuorumContactSince tests whether this server has had contact with the quorum since
+     * the given {@code System.nanoTime} value
      */
     public MirrorMonitor(
             PairAddress mirrorAddress,

@@ -20,8 +20,8 @@ import java.util.UUID;
 
 /**
  * Compares a VM's local disks with their copies on the peer server. The peer's {@code
- * ChecksumProvider} exports one exchange file per disk over NBD. This class writes its request to
- * that file and reads the peer's checksums from it. All methods block.
+ * ChecksumProvider} exports one file per disk, the "exchange file", over NBD. This class writes its
+ * request to that file and reads the peer's checksums from it. All methods block.
  */
 public final class PeerChecksumClient {
     private static final long POLL_MILLIS = 50;
@@ -33,8 +33,8 @@ public final class PeerChecksumClient {
     private final List<Integer> diskIndexes;
 
     /**
-     * A random ID that also serves as the hash key. An even ID selects the fast hash function. If
-     * the peer does not support that function, the ID is changed to an odd number.
+     * A random ID that also serves as the hash key. An even ID selects XXH64, which is faster than
+     * MD5. If the peer does not support XXH64, the ID is changed to an odd number.
      */
     private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
 

@@ -12,9 +12,8 @@ import java.util.regex.Pattern;
  * Analyzes a firewall's forward chains, which filter the bridged traffic between VMs and their
  * clients.
  *
- * <p>To avoid false alarms, this class assumes that an accept rule lets VM traffic pass. It ignores
- * an accept rule that matches on connection state, on ICMP, or only on interfaces other than the
- * VMs' bridges.
+ * <p>To avoid false alarms, every accept rule is assumed to let VM traffic pass, unless it matches
+ * on connection state, on ICMP, or only on interfaces other than the VMs' bridges.
  */
 public final class ForwardRules {
     private static final Pattern TABLE = Pattern.compile("^table (ip|inet) (\\S+) \\{");
@@ -117,7 +116,6 @@ public final class ForwardRules {
         return interfaceNames.isEmpty() || interfaceNames.stream().anyMatch(this::matchesBridge);
     }
 
-    /** Returns whether a rule's interface name, which may end in a wildcard, matches a bridge. */
     private boolean matchesBridge(String interfacePattern) {
         return interfacePattern.endsWith("*")
                 ? bridges.stream()

@@ -31,8 +31,7 @@ public enum Ipv6Rule {
     private static final String MATCH_RELEASED_FRAME = "@ll,48,8 & 1 == 1";
 
     /**
-     * Returns the rule for a guest without a secondary. {@code HELD} means that the NIC may use
-     * IPv6.
+     * Returns the rule for a guest without a secondary. The NIC setting {@code HELD} enables IPv6.
      */
     public static Ipv6Rule forStandaloneGuest(NicSpec nic) {
         return nic.ipv6() == Ipv6.HELD ? PASS : DROP;

@@ -29,10 +29,7 @@ public final class KernelIsolation implements NetworkIsolation {
     private static final Duration DRY_RUN_DURATION = Duration.ofSeconds(1);
     private static final String TABLE = "belay_drill";
 
-    /**
-     * Deletes the table whether or not it exists. The "add" is needed because deleting a missing
-     * table fails.
-     */
+    /** Adds the table first, because deleting a missing table fails. */
     private static final String DELETE_TABLE_COMMANDS =
             "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE);
 

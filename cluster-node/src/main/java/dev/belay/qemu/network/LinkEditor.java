@@ -58,7 +58,6 @@ public final class LinkEditor implements AutoCloseable {
         this.netlink = netlink;
     }
 
-    /** Opens an editor that waits up to the given timeout for each change. */
     public static LinkEditor open(Duration timeoutPerChange) throws IOException {
         return new LinkEditor(Netlink.open(Netlink.Subsystem.ROUTE, timeoutPerChange));
     }
@@ -90,9 +89,7 @@ public final class LinkEditor implements AutoCloseable {
     /**
      * Creates a VXLAN tunnel that is down and is not bound to an underlying device. If a packet is
      * too large for the route, the kernel notifies the sender or fragments the packet.
-     *
-     * @param vxlanId the 24-bit VXLAN ID, which must match at both ends
-     * @param udpPort the UDP port
+     * @param vxlanId 24 bits; must match at both ends
      */
     public void createTunnel(
             String name,

@@ -60,7 +60,7 @@ public final class LinkTable {
             netlink.send(dumpRequest());
             var table = new LinkTable();
             while (!table.applyMessages(netlink.receive())) {
-                // The list comes in several parts.
+                // Continue until the end of the dump, which comes in several parts.
             }
             return table.links();
         }
@@ -106,8 +106,8 @@ public final class LinkTable {
     }
 
     /**
-     * Applies one message. Messages for a specific address family are ignored, because they
-     * describe only one role of a device, such as being a bridge port.
+     * Ignores messages for a specific address family, because they describe only one role of a
+     * device, such as being a bridge port.
      */
     private void applyLinkMessage(short type, ByteBuffer message) {
         if (message.get(0) != 0) {

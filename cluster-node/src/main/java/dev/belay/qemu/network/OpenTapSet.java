@@ -61,9 +61,8 @@ final class OpenTapSet {
 
     /**
      * Sets the timeout of each tap's element, whether or not the element exists. The transaction
-     * adds the element, deletes it, and adds it again. The deletion is needed because, before Linux
-     * 6.12, adding an existing element does not renew it. The first add is needed because deleting
-     * an expired element fails.
+     * adds, deletes and re-adds it, because deleting an expired element fails, and adding an
+     * existing one does not renew it before Linux 6.12.
      */
     Optional<String> renew(Map<String, Long> timeoutsMillis) {
         return update(timeoutsMillis, true);

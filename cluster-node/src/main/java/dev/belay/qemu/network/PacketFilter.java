@@ -62,8 +62,7 @@ public final class PacketFilter {
     private static final long CLOSED = 0;
 
     /**
-     * Uses platform threads. A virtual thread might have to wait for a free carrier thread, which
-     * would delay a lease grant.
+     * Uses platform threads, because waiting for a free carrier thread would delay a lease grant.
      */
     private static final Executor RENEWAL_EXECUTOR =
             Executors.newCachedThreadPool(Threads.daemon("gate").factory());
@@ -349,8 +348,9 @@ public final class PacketFilter {
 
     /**
      * Writes the current deadlines to the kernel as timeouts. A timeout starts only when the kernel
-     * applies the update. To compensate for that delay, each timeout is shortened by an allowance,
-     * which grows under load. Returns whether the update succeeded within the allowance.
+     * applies the update, so each timeout is shortened by an allowance for that delay. The
+     * allowance grows under load. Returns whether the update succeeded and took no longer than the
+     * allowance.
      */
     private boolean renewKernelTimeouts() {
         lock.lock();
@@ -455,8 +455,8 @@ public final class PacketFilter {
                 deadlines.remove(tap);
                 comparedOnlyByTap.remove(tap);
                 ipv6Rules.remove(tap);
-                // Errors are ignored, because some kernels remove the element and the chain
-                // together with the tap.
+                // Errors are ignored, because some kernels remove a tap's chain and its entry in
+                // the "open" set when the tap is deleted.
                 openSet.remove(List.of(tap));
                 openSet.deleteChain(tap);
             }

@@ -17,8 +17,8 @@ import java.util.Set;
  */
 public final class ServerFirewall {
     /**
-     * The refresh interval is this factor times the duration of the last rule listing. Listing
-     * thousands of rules is slow, and the factor limits the cost to 1% of a CPU.
+     * How long the firewall rules are cached, as a multiple of the time that it took to list them.
+     * Listing thousands of rules is slow, so this limits the cost to 1% of a CPU.
      */
     private static final int REFRESH_INTERVAL_FACTOR = 100;
 
@@ -64,10 +64,7 @@ public final class ServerFirewall {
         return Tool.run(NFT_TIMEOUT, List.of("nft", "list", "ruleset"));
     }
 
-    /**
-     * Returns the nftables tables that drop traffic on the bridges. The result is empty if the
-     * rules cannot be read.
-     */
+    /** Returns an empty list if the rules cannot be read. */
     private synchronized List<String> tablesDroppingTraffic(Set<String> bridges) {
         long startNanos = System.nanoTime();
         if (startNanos - nextRefreshNanos >= 0) {

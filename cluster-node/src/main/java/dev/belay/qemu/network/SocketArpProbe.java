@@ -28,10 +28,7 @@ public final class SocketArpProbe implements ArpProbe {
     private static final int BPF_JUMP_IF_EQUAL = 0x15;
     private static final int BPF_RETURN = 0x06;
 
-    /**
-     * This timeout is so short that reads return almost immediately. Zero cannot be used, because
-     * it means no timeout.
-     */
+    /** Makes reads return almost immediately. Zero would mean no timeout. */
     private static final Duration MIN_TIMEOUT = Duration.ofNanos(1000);
 
     private final KernelSocket socket;

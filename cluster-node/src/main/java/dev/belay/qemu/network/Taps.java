@@ -101,10 +101,10 @@ public final class Taps {
 
     /**
      * Brings the tap up and attaches it to the bridge. This method is idempotent. The tap gets the
-     * bridge's MTU, because a port with a smaller MTU would lower the bridge's MTU.
+     * bridge's MTU, because a smaller one would lower the MTU of the whole bridge.
      *
-     * <p>This method must be fast, because a lockstep failover waits for it. It uses netlink
-     * directly: starting {@code ip} would take longer than the rest of the failover.
+     * <p>A lockstep failover waits for this call, so it uses netlink directly: starting {@code ip}
+     * would take longer than the rest of the failover.
      */
     public static void attach(String tap, String bridge) {
         try {
@@ -214,7 +214,8 @@ public final class Taps {
      * down a concurrent failover of other VMs.
      */
     public static void delete(List<String> taps) {
-        // The tap is deleted last, so a missing tap implies that its VLAN devices are deleted too.
+        // Delete the VLAN devices first, so that a tap's absence proves that its VLAN devices are
+        // deleted too.
         var devices =
                 Stream.concat(
                         taps.stream().flatMap(device -> VlanPort.devicesOf(device).stream()),

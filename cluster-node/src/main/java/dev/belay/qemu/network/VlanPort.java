@@ -68,7 +68,8 @@ public final class VlanPort {
     }
 
     /**
-     * Deletes and recreates the NIC's VLAN devices. Does not attach them to the server's bridge.
+     * Deletes the tap's private bridge and veth pair, and recreates them if the NIC has a VLAN.
+     * Does not attach the veth pair to the server's bridge.
      */
     public static void recreateDevices(String tap, NicSpec nic) {
         Taps.delete(devicesOf(tap));

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 public final class ChecksumProvider {
     private static final Logger log = LoggerFactory.getLogger(ChecksumProvider.class);
 
-    /** The poll interval between verifications. */
+    /** How often to poll for requests while no verification is running. */
     private static final long IDLE_POLL_MILLIS = 1000;
 
     private static final long POLL_MILLIS = 50;
@@ -49,8 +49,8 @@ public final class ChecksumProvider {
     private static final Set<Path> ACTIVE_OFFERS = ConcurrentHashMap.newKeySet();
 
     /**
-     * Queues the large syncs that this server receives. Each sync keeps its slot until its offer
-     * ends.
+     * Queues the large syncs that this server receives. Each sync keeps its slot in the queue until
+     * its offer ends.
      */
     private static final BulkQueue INCOMING_SYNCS = new BulkQueue();
 
@@ -200,8 +200,8 @@ public final class ChecksumProvider {
     }
 
     /**
-     * Polls for requests until the offer ends, which deletes the exchange files. A request ID of 0
-     * means that there is no request.
+     * Polls for requests until the exchange files are deleted, which ends the offer. Request ID 0
+     * means no request.
      */
     private static void serve(
             Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> queueTicket) {

@@ -83,8 +83,8 @@ public final class DiskBorrowerMigration {
     }
 
     /**
-     * Resumes the guest. For a VM that was adopted from libvirt, this first removes the guard that
-     * blocks resume commands during a migration.
+     * Resumes the local guest. For a VM adopted from libvirt, this first removes the {@code
+     * ResumeGuard}, which blocks resume commands during a migration.
      */
     private void resumeAfterFailure() {
         if (member.replica().spec().adopted().isPresent()) {

@@ -68,8 +68,8 @@ public final class DiskVerification {
     }
 
     /**
-     * Waits for a free slot in the queue, and compares the disks. Returns a lower bound for the
-     * number of differing bytes, by disk name.
+     * Waits for a free slot in the server's queue for large disk jobs, and compares the disks.
+     * Returns a lower bound for the number of differing bytes, by disk name.
      */
     public Map<String, Long> compare(BulkQueue queue, ProgressStream listener) throws IOException {
         var percent = new AtomicInteger();
@@ -158,7 +158,8 @@ public final class DiskVerification {
         try {
             peerData = peerDisk.read(offset, length);
         } catch (NbdClient.DiskErrorException _) {
-            // Count an unreadable sector as different, because a rewrite may fix it.
+            // Count a read error as one differing sector, because rewriting the data in a resync
+            // may repair the peer's copy.
             return 1;
         }
         var differingSectors = unequalSectors(localData, peerData);

@@ -116,7 +116,7 @@ public final class LockstepSync {
     }
 
     /**
-     * Does as much setup as possible before the guest is paused, to shorten the pause in the last
+     * Does as much setup as possible while the guest is running, to shorten the pause in the last
      * step.
      */
     private void prepareSwitchover() throws IOException {
@@ -153,8 +153,8 @@ public final class LockstepSync {
      */
     private void enterLockstep() {
         context.reportProgress(SyncStage.LOCKSTEP, 0);
-        // Activate the filters first, because client packets reach the secondary only while the
-        // filters are active.
+        // Activate the NIC filters first, because client packets reach the secondary only while
+        // those filters are active.
         nicFilters.activate();
         diskSync.removeBitmaps();
         diskSync.finish();

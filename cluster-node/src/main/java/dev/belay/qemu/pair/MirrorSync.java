@@ -66,8 +66,8 @@ public final class MirrorSync {
     }
 
     /**
-     * Runs the sync and returns the duration of each step. Dirty bitmaps on QEMU's quorum block
-     * device track recent writes for a later resync.
+     * Runs the sync and returns the duration of each step. Also adds dirty bitmaps, which track
+     * recent writes for a later resync.
      */
     public List<Timing> run() {
         var timer = new LapTimer();

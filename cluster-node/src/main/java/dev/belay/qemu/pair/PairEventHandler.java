@@ -16,9 +16,8 @@ import org.slf4j.LoggerFactory;
  * Handles QEMU's events for a {@link PairMember}, and decides whether an I/O error was caused by
  * the peer or by a local disk.
  *
- * <p>A primary is in stage {@code RAISING} while it syncs its peer, and in stage {@code LEADING}
- * during lockstep. If a primary's local disk fails, its guest can continue on the mirror's disks.
- * This is called borrowing.
+ * <p>A primary is in stage {@code RAISING} while it syncs its peer, and {@code LEADING} during
+ * lockstep. If its local disk fails, its guest can continue by borrowing the mirror's disks.
  */
 public final class PairEventHandler implements PairListener {
     private static final Logger log = LoggerFactory.getLogger(PairEventHandler.class);
@@ -165,9 +164,9 @@ public final class PairEventHandler implements PairListener {
     }
 
     /**
-     * Schedules a retry if QEMU may have suppressed a write error of the peer's disk, and returns
-     * whether a retry was scheduled. The retry resumes the guest when the throttle interval ends.
-     * Retries are rate-limited, so that an error of the local disk does not cause endless retries.
+     * If QEMU may have suppressed a write error of the peer's disk, schedules the guest to resume
+     * when the throttle interval ends, and returns true. {@link #MIN_RETRY_INTERVAL} keeps a local
+     * disk error from causing endless retries.
      */
     private boolean tryRetryAfterThrottle() {
         long now = System.nanoTime();

@@ -52,8 +52,8 @@ public final class PairMember {
     private static final Logger log = LoggerFactory.getLogger(PairMember.class);
 
     /**
-     * The timeout for contact from the node that coordinates the VM. That node normally polls this
-     * member every second.
+     * The longest allowed time without contact from the coordinator (the node that makes the
+     * decisions for this VM). Contact normally occurs every second.
      */
     private static final Duration COORDINATOR_TIMEOUT = Duration.ofSeconds(5);
 
@@ -121,7 +121,10 @@ public final class PairMember {
         return state;
     }
 
-    /** Returns the logic by which each member lets its peer keep running without a lease. */
+    /**
+     * Returns the handler for vouching, in which each member confirms that lockstep is intact so
+     * that its peer may run without a lease.
+     */
     public PairVouching vouching() {
         return vouching;
     }
@@ -176,8 +179,8 @@ public final class PairMember {
 
     private void markDisksSynced() throws IOException {
         diskCopies.markSynced(replica.replicaId().vm(), replica.replicaId().epoch());
-        // Only the first call stops offering checksums to the primary. By the time of a later call,
-        // checksums may be on offer again for a disk verification.
+        // The sync no longer needs this server's disk checksums. Withdraw them only on the first
+        // call, because a disk verification may be using checksums later.
         if (!syncCompleted.isDone()) {
             ChecksumProvider.stopOfferingChecksums(replica);
         }
@@ -201,7 +204,6 @@ public final class PairMember {
                 : Optional.empty();
     }
 
-    /** Assigns the replica its pair role and starts monitoring the pair. */
     public void start() {
         GuestPriority.reset(replica);
         replica.setPairRole(
@@ -309,8 +311,8 @@ public final class PairMember {
     }
 
     /**
-     * Returns whether the replica is within its restart grace period. The previous node process
-     * granted this period so that the guest keeps running while the node restarts.
+     * Returns whether the guest is within a grace period that keeps it running while the node
+     * process restarts. The previous node process granted this period.
      */
     public boolean isKeptAliveForRestart() {
         return state.keepAliveDeadline() > BootClock.nanos();

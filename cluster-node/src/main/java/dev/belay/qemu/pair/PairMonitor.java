@@ -22,18 +22,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Monitors this server's side of a replicated VM: whether its QEMU responds, whether it has entered
- * lockstep, and whether its connections to the peer are open. In lockstep, the primary is "leading"
- * and the secondary is "following". A primary "borrows" its mirror's disks when it runs on them
- * instead of its local disks.
+ * Monitors this server's side of a replicated VM: whether its QEMU responds, whether that QEMU has
+ * entered lockstep, and whether the connections to the peer on the other server are open. In
+ * lockstep, the primary is "leading" and the secondary is "following". A primary "borrows" its
+ * mirror's disks when it runs on them instead of its local disks.
  */
 final class PairMonitor {
     private static final Logger log = LoggerFactory.getLogger(PairMonitor.class);
     private static final Duration PING_INTERVAL = Duration.ofMillis(250);
 
     /**
-     * How long to wait before an unanswered ping is replaced by a new ping. This value does not
-     * affect hang detection, which uses the much shorter hang timeout.
+     * How long to wait before an unanswered ping is sent again. Hang detection uses its own, much
+     * shorter timeout.
      */
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(30);
 
@@ -294,7 +294,8 @@ final class PairMonitor {
     }
 
     /**
-     * Reports the loss and disconnects the mirror, so that pending writes fail and pause the guest.
+     * Reports the loss and disconnects the mirror. Pending writes then fail, which pauses the
+     * guest.
      */
     private void onMirrorLost(String reason) {
         member.peerLossHandler().onPeerLost(reason);

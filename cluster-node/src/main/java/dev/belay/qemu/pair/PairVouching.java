@@ -12,10 +12,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets the two replicas of a lockstep VM keep running without a lease, the cluster's short-lived
- * permission to run VMs. A watchdog normally pauses a replica when its lease expires. Each replica
- * <em>vouches</em> for its peer by confirming that lockstep is intact, and this extends the peer's
- * watchdog deadline (safety.md 14). Vouching starts only after the cluster has committed the fact
- * that the pair is in lockstep.
+ * permission to run VMs. A watchdog normally pauses a replica when the lease expires. Each replica
+ * <em>vouches</em> for its peer by confirming that lockstep is intact, which extends the peer's
+ * watchdog deadline (safety.md 14). Vouching starts only after the cluster has committed the pair's
+ * lockstep state.
  */
 public final class PairVouching {
     private static final Logger log = LoggerFactory.getLogger(PairVouching.class);
@@ -93,13 +93,13 @@ public final class PairVouching {
     }
 
     /**
-     * Keeps the replica running while the node process restarts. To do so, this method extends the
-     * watchdog deadline beyond the time that the peer has vouched for. This method blocks.
+     * Keeps the replica running while the node process restarts, by extending the watchdog deadline
+     * beyond the time that the peer has vouched for. This method blocks.
      *
-     * <p>The extension is safe because the cluster never takes lease expiry as proof that a
-     * lockstep replica has terminated (safety.md 14, 22). The extension must be shorter than the
-     * time that the cluster waits for vouched deadlines to pass. The guest's network output is
-     * still blocked when the lease expires (safety.md 10).
+     * <p>This is safe because the cluster never takes lease expiry as proof that a lockstep replica
+     * has terminated (safety.md 14, 22). The extension must be shorter than the time for which the
+     * cluster waits until every deadline extended by vouching has passed. Lease expiry blocks the
+     * guest's network output regardless (safety.md 10).
      */
     public void keepAliveForRestart(Duration extension) throws IOException {
         var qmp = member.replica().qmp();

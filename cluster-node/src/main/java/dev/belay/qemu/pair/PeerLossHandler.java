@@ -28,7 +28,10 @@ public final class PeerLossHandler {
     /** A healthy disk responds much faster, even when busy. */
     private static final Duration WRITE_PROBE_TIMEOUT = Duration.ofMillis(250);
 
-    /** The probes together must take longer than the detection of a dead primary. */
+    /**
+     * Limits the test writes in {@link #reportAfterProbingDisk}. Together, they must take longer
+     * than it takes to detect a dead primary.
+     */
     private static final int MAX_WRITE_PROBES = 6;
 
     private final PairMember member;
@@ -143,8 +146,8 @@ public final class PeerLossHandler {
     }
 
     /**
-     * Records the loss on a lockstep primary (stage {@code LEADING}). The marker needs no fsync,
-     * because QEMU would not survive a machine crash either.
+     * Records the loss on a lockstep primary (stage {@code LEADING}). The marker file needs no
+     * fsync, because QEMU would not survive a machine crash either.
      */
     private void writePeerLostMarker() {
         if (member.state().stage() != PairState.Stage.LEADING) {
@@ -207,11 +210,10 @@ public final class PeerLossHandler {
     }
 
     /**
-     * Delays a secondary's report of a lost primary for a limited time if the secondary's disk is
-     * not writable. A failure of that disk has the same symptoms as a lost primary, so the primary
-     * may still be healthy. The replica whose claim is committed first continues alone (safety.md
-     * 7). The delay lets a healthy primary win. If the broken secondary won, the guest would have
-     * to restart.
+     * Briefly delays a secondary's report while its own disk is not writable. A failure of that
+     * disk looks like a lost primary, and the replica whose report is committed first continues
+     * alone (safety.md 7). The delay lets a healthy primary win. If the broken secondary won, the
+     * guest would have to restart.
      */
     private void reportAfterProbingDisk(ReplicaEvent event) {
         int attempts = 0;
@@ -226,10 +228,7 @@ public final class PeerLossHandler {
         }
     }
 
-    /**
-     * Prepares a secondary to take over. The preparation is safe even if the cluster then selects
-     * the primary.
-     */
+    /** Preparing a takeover is safe even if the cluster then selects the primary to continue. */
     private void prepareTakeoverAsync() {
         var state = member.state();
         if (state.isLockstep() && state.isSecondary()) {

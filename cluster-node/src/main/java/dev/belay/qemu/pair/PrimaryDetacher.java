@@ -68,7 +68,7 @@ public final class PrimaryDetacher {
      *     the guest's buffered packets.
      */
     public void detach(LapTimer timer, Await.Step unblockOutput) throws IOException {
-        // Close the peer's connections first, because QEMU's main loop may block on a hung
+        // Close the connections to the peer first, because QEMU's main loop may block on a hung
         // secondary and stop responding.
         qmp.yank(this::isPeerConnection);
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
@@ -98,8 +98,8 @@ public final class PrimaryDetacher {
         timer.lap("resumed the guest without lockstep");
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
-            // Remove the bitmap of differing blocks that an aborted sync leaves behind. The next
-            // sync does not need it, because that sync compares the disks again.
+            // An aborted sync leaves its bitmap of differing blocks behind. Remove it, since the
+            // next sync compares the disks again.
             qmp.tryRun(
                     "block-dirty-bitmap-remove",
                     PairQmp.bitmapRef(

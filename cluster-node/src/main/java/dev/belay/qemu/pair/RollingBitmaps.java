@@ -73,10 +73,7 @@ final class RollingBitmaps {
         }
     }
 
-    /**
-     * Flushes the peer's disk and clears the older bitmap. The older bitmap is recognized by having
-     * more dirty bytes.
-     */
+    /** The older bitmap is the one with more dirty bytes. */
     private static void flushPeerAndClearOlderBitmap(PairMember member, int diskIndex) throws IOException {
         var qmp = member.qmp();
         var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, member.state().peer().epoch());
@@ -101,10 +98,7 @@ final class RollingBitmaps {
         }
     }
 
-    /**
-     * Flushes the peer's disk, and returns whether every write completed before this call is
-     * durable there.
-     */
+    /** Returns whether all writes that completed before this call are now durable on the peer. */
     private static boolean tryFlushPeer(PairMember member, int diskIndex) throws IOException {
         try (var peerDisk = member.openPeerDisk(diskIndex)) {
             peerDisk.flush();

@@ -29,8 +29,7 @@ import org.slf4j.LoggerFactory;
 /**
  * An asynchronous QMP (QEMU Machine Protocol) connection to QEMU or its storage daemon. Replies are
  * matched by ID, and events are passed to the listener as they arrive. Out-of-band commands are
- * enabled on connect. They are the only commands that get a reply while QEMU's main loop is
- * blocked.
+ * enabled on connect.
  */
 public final class QmpClient implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(QmpClient.class);

@@ -54,10 +54,6 @@ public final class BootIndexes {
                 + (oneTimeBootDrive(spec).isPresent() ? 1 : 0);
     }
 
-    /**
-     * Returns the CD drive for a one-time boot. A VM that boots a kernel directly ({@code
-     * spec.boot()}) has none.
-     */
     private static Optional<Slots.Device> oneTimeBootDrive(VmSpec spec) {
         return Slots.cdroms(spec)
                 .filter(drive ->

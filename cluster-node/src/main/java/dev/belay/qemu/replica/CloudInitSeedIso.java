@@ -29,7 +29,7 @@ public final class CloudInitSeedIso {
     private static final int FIRST_FILE_BLOCK = 21;
     private static final String STANDARD_ID = "CD001";
 
-    /** A fixed timestamp: years since 1900, month, day, hour, minute, second, time zone. */
+    /** Years since 1900, month, day, hour, minute, second, time zone. */
     private static final byte[] FIXED_TIMESTAMP = {126, 1, 1, 0, 0, 0, 0};
 
     private static final byte[] CURRENT_DIRECTORY_ID = {0};

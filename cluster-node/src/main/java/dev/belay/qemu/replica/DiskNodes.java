@@ -10,13 +10,14 @@ import java.util.List;
 
 /**
  * Builds the QEMU block nodes that open a disk's file. Normally the storage daemon opens the file.
- * If the disk has the {@code fastPath} option, QEMU opens the file directly.
+ * With the {@code fastPath} option, QEMU opens it directly.
  *
- * <p>The daemon hands a writable, unmirrored fast-path disk over to QEMU: the daemon closes the
- * file, and QEMU takes the file lock (safety.md 21).
+ * <p>If a fast-path disk is writable and not mirrored, the daemon closes the file, and QEMU takes
+ * the file lock (safety.md 21).
  *
- * <p>A mirrored fast-path disk stays open in both processes. This is safe because the file is a raw
- * image. The daemon holds the lock and writes any data that is copied from another server.
+ * <p>If a fast-path disk is mirrored, its file stays open in both processes. This is safe because
+ * the file is a raw image. The daemon holds the lock and writes any data that is copied from
+ * another server.
  */
 public final class DiskNodes {
     private DiskNodes() {}

@@ -34,8 +34,8 @@ final class GuestClock {
     private static final Duration MIN_REPORTED_LAG = Duration.ofSeconds(1);
 
     /**
-     * The limit is small enough to catch any time zone error. It is also below the five minutes of
-     * skew that Kerberos tolerates.
+     * A Windows clock that is further ahead than this is corrected. The limit is small enough to
+     * catch any time zone error. It is also below the five minutes of skew that Kerberos tolerates.
      */
     private static final Duration MAX_WINDOWS_CLOCK_AHEAD = Duration.ofMinutes(4);
 

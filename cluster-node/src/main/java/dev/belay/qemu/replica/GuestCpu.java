@@ -72,10 +72,9 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         if (!isKvm || !qemuRejectsHyperV(settings)) {
             flags.addAll(CpuFlags.HYPER_V);
         }
-        // Test TSC scaling by requesting half the host's frequency. A higher frequency than the
-        // host's would prove nothing, because KVM can emulate it without scaling. Skip the test if
-        // a TSC frequency is configured. Scaling would not help then, because QEMU rejects guests
-        // with any other frequency.
+        // Test TSC scaling with half the host's frequency, since KVM can emulate a higher one
+        // without scaling. If a TSC frequency is configured, scaling is useless, because QEMU
+        // rejects guests with any other frequency.
         boolean supportsTscScaling =
                 isKvm
                         && identity.tscKhz() > 0

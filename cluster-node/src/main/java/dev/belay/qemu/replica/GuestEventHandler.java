@@ -50,13 +50,9 @@ final class GuestEventHandler {
 
     /**
      * Creates the handler.
-     *
      * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
-     *     allowed
-     * @param quitQemu terminates QEMU after the guest has powered off
+     * allowed
      * @param diskFileLookup returns a disk's file by index, or empty if it is on another server
-     * @param isRunning whether the VM still runs on this server
-     * @param isPausedByIoError whether the guest is paused on a disk error
      */
     GuestEventHandler(
             Manifest manifest,
@@ -196,9 +192,9 @@ final class GuestEventHandler {
 
     private void onPausedByIoError(int diskIndex, String reason, boolean isDiskFull) {
         var listener = pairListener.get();
-        // A guest that runs on the mirror's disks has no other copy to switch to. If those disks
-        // are full, bypass the pair listener and wait for free space. A loss of those disks is
-        // reported separately.
+        // A guest that borrows (runs on) the mirror's disks has no other copy to switch to. If
+        // those disks are full, bypass the pair listener and wait for free space. A loss of the
+        // mirror's disks is reported separately.
         boolean isMirrorDiskFull =
                 isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
         if (!isMirrorDiskFull && listener != null && listener.tryHandleIoError()) {

@@ -23,10 +23,10 @@ import org.slf4j.LoggerFactory;
 final class GuestFreezeSession implements DataChannel {
     private static final Logger log = LoggerFactory.getLogger(GuestFreezeSession.class);
 
-    /** Detects a missing guest agent without waiting for the whole freeze timeout. */
+    /** Kept short, so that a missing guest agent is detected before the freeze timeout expires. */
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Measured from when the agent confirms the freeze. */
+    /** This duration starts when the guest agent confirms the freeze. */
     private static final Duration MAX_FREEZE_DURATION = Duration.ofSeconds(8);
 
     private static final long THAW_RETRY_MILLIS = 1000;
@@ -110,8 +110,8 @@ final class GuestFreezeSession implements DataChannel {
     }
 
     /**
-     * Tries once to thaw the file systems, and sleeps after a failure. Returns false if the caller
-     * should retry, and true if the thaw succeeded or the sleep was interrupted.
+     * Returns false, after a delay, if the thaw failed and should be retried. Returns true on
+     * success or interruption.
      */
     private boolean tryThaw(boolean isWarningLogged) {
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {

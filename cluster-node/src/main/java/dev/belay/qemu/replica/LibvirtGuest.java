@@ -34,9 +34,8 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Creates a directory with a random name for this launch. The replica's symbolic link to the
-     * directory is created before the directory itself, so that cleanup can always find the
-     * directory after a crash.
+     * Creates a randomly named directory for this launch. A symbolic link to it is created first,
+     * in the replica's own directory, so that cleanup can always find the directory after a crash.
      */
     public StartDirectory createStartDirectory() throws IOException {
         var directory = StartDirectory.withRandomName();
@@ -48,11 +47,10 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Starts a paused QEMU through libvirt and returns its process, which is recognized by a unique
-     * identity argument.
-     *
+     * Starts a paused QEMU through libvirt and returns its process, which is found by a unique
+     * argument on its command line.
      * @param extraArgs QEMU arguments that define the disks' block nodes, plus {@code -incoming}
-     *     for a migration target
+     * for a migration target
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> extraArgs)
             throws IOException {
@@ -141,8 +139,8 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Removes a replica's libvirt resources. If libvirt is still starting the domain, that start
-     * then fails. This method is idempotent.
+     * Removes a replica's libvirt resources, which makes any start in progress fail. This method is
+     * idempotent.
      */
     static void cleanUp(ReplicaFiles files, VmSpec spec) {
         var directory = files.libvirtStartDirectory();

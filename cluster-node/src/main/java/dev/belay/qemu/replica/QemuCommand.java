@@ -51,8 +51,8 @@ public final class QemuCommand {
     private static final String SATA_SLOT = "0x1c";
 
     /**
-     * The PCI slot of the random number generator. It lies in the range that is reserved for {@link
-     * #MAX_DISKS} disks. No disk uses this slot, because a valid spec has at most 16 disks.
+     * This PCI slot lies in the range reserved for {@link #MAX_DISKS} disks, but is free because
+     * spec validation allows only 16 disks.
      */
     private static final String RNG_SLOT = "0x1a";
 
@@ -215,9 +215,9 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns the environment variable that sets QEMU's time zone. The zone is given as a fixed
-     * offset, so that the server needs no zone files. A fixed offset is enough, because QEMU uses
-     * the zone only at startup, to set the guest's clock.
+     * Returns the environment variable that sets QEMU's time zone. A fixed offset needs no zone
+     * files on the server, and is enough because QEMU uses the zone only at startup, to set the
+     * guest's clock.
      */
     public static List<String> environment(VmSpec spec, Instant now) {
         return spec.hardware().timeZone().stream()
@@ -364,11 +364,9 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns the read-only block node for the UEFI firmware.
-     *
-     * <p>A VM without Secure Boot keeps its UEFI variables in guest memory rather than in writable
-     * flash. QEMU replicates only the pages that it marks as dirty, and it does not mark written
-     * flash pages. A second instance of the VM would miss writes to flash.
+     * A VM without Secure Boot keeps its UEFI variables in guest memory, not in writable flash.
+     * QEMU does not mark written flash pages as dirty, so it would not replicate them to a second
+     * instance.
      */
     private static ObjectNode uefiFirmwareNode(Path firmwareImage) {
         return JSON.createObjectNode()
@@ -501,12 +499,9 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns true if QEMU passes read errors to the guest instead of pausing the guest. A pause is
-     * useless if no other server can supply the sector. That is the case if the disk exists only on
-     * this server, or if the read has also failed on the mirror.
-     *
-     * <p>In lockstep (level SYSTEM), errors are never passed to the guest, because both instances
-     * must see the same results.
+     * Pausing on a read error is useless if no other server can supply the sector: the disk exists
+     * only on this server, or the read has also failed on the mirror. In lockstep (level SYSTEM),
+     * errors never reach the guest, because both instances must see the same results.
      */
     private static boolean passesReadErrorsToGuest(VmSpec spec, int index) {
         var kind = spec.disks().get(index).kind();
@@ -589,7 +584,7 @@ public final class QemuCommand {
         return "vd" + index;
     }
 
-    /** Returns the node name of the local disk copy. In node names, "leg" means a disk copy. */
+    /** In node names, "leg" means a disk copy. */
     public static String localCopyNodeName(int index, Epoch epoch) {
         return "leg" + index + "L." + epoch;
     }

@@ -220,10 +220,7 @@ public final class Replica {
         }
     }
 
-    /**
-     * Pauses an unpaired guest that has lost its disks, so that it does not keep running and see
-     * read errors. Does nothing if the replica is paired.
-     */
+    /** Keeps a guest that has lost its disks from running into read errors. */
     synchronized void pauseGuestIfUnpaired() {
         var client = qmp();
         if (client != null && pairListener == null && !isDetached()) {
@@ -250,9 +247,9 @@ public final class Replica {
     }
 
     /**
-     * Gives up this server's disks after the guest has stopped using them. This method kills the
-     * storage daemon. It does not wait for the exit, because the daemon may hang in the kernel.
-     * Late writes are harmless, because the local copy is already marked outdated.
+     * Kills the storage daemon after the guest has stopped using this server's disks. Does not wait
+     * for the exit, because the daemon may hang in the kernel. Late writes are harmless, because
+     * the local copy is already marked outdated.
      */
     public void abandonLocalDisks() throws IOException {
         var daemon = manifest.storage();
@@ -388,7 +385,7 @@ public final class Replica {
                 .isEmpty();
     }
 
-    /** Returns QEMU's run state, or empty if QEMU does not respond. This method blocks. */
+    /** Returns empty if QEMU does not respond. This method blocks. */
     Optional<String> guestRunState() {
         if (manifest.spec().runsOnXen()) {
             return Optional.of("running");
@@ -420,10 +417,7 @@ public final class Replica {
         return channels;
     }
 
-    /**
-     * Returns true while a {@link GuestFreezeSession} is active, which freezes the guest's file
-     * systems.
-     */
+    /** Returns true during a {@link GuestFreezeSession}, which freezes the guest's file systems. */
     boolean isFreezeInProgress() {
         return freezeInProgress.get();
     }
@@ -436,7 +430,7 @@ public final class Replica {
         freezeInProgress.set(false);
     }
 
-    /** Records why the disks could not be resized. An empty value means success. */
+    /** Records why the disks could not be resized, or clears the failure. */
     public void setResizeFailure(Optional<String> failure) {
         resizeFailure = failure;
     }
@@ -547,8 +541,8 @@ public final class Replica {
     }
 
     /**
-     * Saves the TPM state before running {@code next}. A guest shuts its TPM down just before it
-     * powers off, and that state must be saved before QEMU exits.
+     * A guest shuts its TPM down just before it powers off, and that state must be saved before
+     * QEMU exits.
      */
     private void afterSavingTpm(Runnable next) {
         if (tpmSaver.hasTpm() && tpmSaver.isSavingAllowed()) {

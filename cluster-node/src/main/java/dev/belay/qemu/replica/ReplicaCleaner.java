@@ -217,10 +217,7 @@ public final class ReplicaCleaner {
         return processes;
     }
 
-    /**
-     * Returns the command line from a directory in /proc, or an empty list if the process has
-     * exited.
-     */
+    /** Returns an empty list if the process has exited. */
     public static List<String> readCommandLine(Path procDir) {
         try {
             var line = Files.readString(procDir.resolve("cmdline"), ISO_8859_1);

@@ -43,7 +43,10 @@ final class ReplicaExitMonitor {
 
     private volatile boolean cleanedUp;
 
-    /** If present, this reason is reported instead of the watchdog's exit status. */
+    /**
+     * If present, this reason is reported instead of the exit status that the main process's
+     * watchdog recorded.
+     */
     private volatile Optional<String> killReason = Optional.empty();
 
     ReplicaExitMonitor(
@@ -123,8 +126,8 @@ final class ReplicaExitMonitor {
     }
 
     /**
-     * Waits briefly for the process to exit, and reconnects to it if it stays alive. The wait is
-     * needed because an exiting process closes its QMP connection shortly before it exits.
+     * Handles the main process's exit, or reconnects if the process stays alive. The brief wait is
+     * needed because a process closes its QMP connection shortly before it exits.
      */
     private void awaitExitOrReconnect() {
         var deadline = TimeMark.after(EXIT_TIMEOUT);

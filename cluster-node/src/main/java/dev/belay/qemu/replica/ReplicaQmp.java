@@ -134,7 +134,7 @@ public final class ReplicaQmp {
 
     /**
      * Retries until the replica's main process responds or exits. Waiting is safe: even without
-     * QMP, the watchdog stops the process when the lease expires.
+     * QMP, the process's watchdog stops it when this server's lease expires.
      */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {

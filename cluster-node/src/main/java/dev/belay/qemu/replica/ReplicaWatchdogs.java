@@ -13,8 +13,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Controls the watchdogs of a {@link Replica}'s processes: QEMU, the storage daemon and the TPM
  * emulator. Each watchdog pauses or kills its process by a deadline. The deadline is extended
- * whenever the cluster renews the server's short lease, or a lockstep peer vouches for the replica
- * (safety.md 9). Deadlines are {@link BootClock} times in nanoseconds.
+ * whenever the server's lease is renewed, or a peer confirms that lockstep is intact (safety.md 9).
+ * Deadlines are {@link BootClock} times in nanoseconds.
  */
 public final class ReplicaWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(ReplicaWatchdogs.class);
@@ -23,8 +23,8 @@ public final class ReplicaWatchdogs {
     private static final long RESUME_TIMEOUT_NANOS = 5_000_000_000L;
 
     /**
-     * If two lease grants are further apart than this, the server had lost contact with the
-     * cluster.
+     * If two lease grants are further apart than this, the server lost contact with the cluster in
+     * between.
      */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
@@ -105,8 +105,8 @@ public final class ReplicaWatchdogs {
 
     /**
      * Makes the watchdogs pause the replica at lease expiry instead of killing it, so that it can
-     * resume with the next lease. A replica with a writable shared disk is still killed, because a
-     * paused process would keep the disk locked. This method blocks.
+     * resume with the next lease. Has no effect with a writable shared disk, which a paused process
+     * would keep locked. This method blocks.
      */
     public void enablePausing() {
         boolean holdsDiskLock = !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();

@@ -73,10 +73,6 @@ public final class StorageDaemon {
         return port;
     }
 
-    /**
-     * Works like {@link #listenAndExport}, but waits for other processes to release their locks on
-     * the disks.
-     */
     public int listenAndExportWhenUnlocked(
             ReplicaId replicaId,
             VmSpec spec,
@@ -94,8 +90,6 @@ public final class StorageDaemon {
     /**
      * Opens and exports the disks as soon as their locks are released. The NBD server must already
      * be listening. This method can be retried after a partial failure.
-     *
-     * @param throwIfAborted runs before each retry, and throws to abort the wait
      */
     public void exportWhenUnlocked(
             ReplicaId replicaId,
@@ -230,7 +224,7 @@ public final class StorageDaemon {
     }
 
     /**
-     * Closes the disks that QEMU will open directly, to release their locks. This method is
+     * Closes the fast-path disks, which QEMU opens directly, to release their locks. This method is
      * idempotent.
      */
     public void handOverFastPathDisks(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {

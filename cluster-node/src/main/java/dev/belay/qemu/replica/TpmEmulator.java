@@ -64,10 +64,7 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
         grants.set("own", List.of(AccessGrant.socket(files.tpmSocket())));
     }
 
-    /**
-     * Restores swtpm's state before the VM boots. The state is read from the disk to which {@link
-     * TpmSaver} saves it.
-     */
+    /** Restores the state that {@link TpmSaver} saved, before the VM boots. */
     public void restoreState() throws IOException {
         var savedState = readSavedState();
         if (savedState.isPresent()) {

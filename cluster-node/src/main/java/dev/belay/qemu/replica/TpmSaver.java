@@ -81,10 +81,7 @@ public final class TpmSaver {
         return replica.hasConfirmedActiveGuest() || (hasTakenOver && replica.isRunning());
     }
 
-    /**
-     * Runs the step and delays any save until it completes. Use this when the VM's disks must not
-     * be written.
-     */
+    /** Runs a step during which nothing may write to the VM's disks. */
     public synchronized void runWithSavingPaused(Runnable step) {
         step.run();
     }
@@ -104,8 +101,8 @@ public final class TpmSaver {
     }
 
     /**
-     * Kills the replica if swtpm is dead in two consecutive checks. One check is not enough,
-     * because in a normal shutdown swtpm exits just before QEMU does.
+     * Kills the replica if two consecutive checks find swtpm dead. One check is not enough, because
+     * in a normal shutdown swtpm exits just before QEMU does.
      */
     private void killReplicaIfEmulatorDied() {
         boolean isDead =

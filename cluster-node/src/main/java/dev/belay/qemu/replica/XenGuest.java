@@ -128,8 +128,8 @@ public record XenGuest(Replica replica) {
 
     /**
      * Destroys the domain, and then releases the disks' loop devices and mounts. The domain is
-     * destroyed only if it belongs to the same start attempt as {@code directory}. A unique ticket
-     * in the domain's XML identifies the attempt.
+     * destroyed only if it belongs to the same start attempt as {@code directory}. A unique ID (the
+     * ticket) in the domain's XML identifies the attempt.
      */
     static void remove(VmSpec spec, StartDirectory directory) throws IOException {
         var adoptedDomain = spec.adopted().orElseThrow();

@@ -81,8 +81,8 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
             client.flush();
         } catch (NbdClient.UnknownExportException e) {
             if (nextCount > 1) {
-                // The peer's counter has disappeared. Continuing without it would stop the count,
-                // so a later rollback could go undetected.
+                // The peer's counter has disappeared. Continuing without it would leave further
+                // flushes uncounted, so a later rollback could go undetected.
                 throw e;
             }
             // The peer runs a version without the counter. After a power cut, its disks are

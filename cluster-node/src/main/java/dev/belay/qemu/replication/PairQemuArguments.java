@@ -89,8 +89,8 @@ public final class PairQemuArguments {
     }
 
     /**
-     * Identifies the bitmap of blocks that differ from the peer's copy. It marks the blocks that
-     * differed when the copies were compared, and all blocks written since then.
+     * Identifies the bitmap of the blocks that differed when the two disk copies were compared, or
+     * that were written since.
      */
     public static String diffBitmapName(Epoch epoch) {
         return "differs." + epoch;

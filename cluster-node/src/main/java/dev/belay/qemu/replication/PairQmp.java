@@ -47,11 +47,6 @@ public final class PairQmp {
     private final Supplier<@Nullable QmpClient> currentClient;
     private final Duration timeout;
 
-    /**
-     * Creates an instance with the default timeout.
-     *
-     * @param currentClient supplies the replica's current connection
-     */
     public PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> currentClient) {
         this(replicaId, currentClient, DEFAULT_TIMEOUT);
     }
@@ -204,10 +199,10 @@ public final class PairQmp {
     }
 
     /**
-     * Returns whether the disk's overlays have been merged into the disk. A secondary starts this
-     * merge when it takes over from the primary. QEMU lists no job for the merge, so this method
-     * inspects the children of the disk's replication node, which is named {@code
-     * childs<diskIndex>}.
+     * Returns whether a secondary's overlays, which hold its writes since the last checkpoint, have
+     * been merged into its disk. The merge starts when the secondary takes over. QEMU lists no job
+     * for the merge, so this method inspects the children of the disk's replication node, which is
+     * named {@code childs<diskIndex>}.
      */
     public static boolean areOverlaysMerged(Map<String, Map<String, String>> nodes, int diskIndex) {
         var children = nodes.get("childs" + diskIndex);
@@ -263,12 +258,10 @@ public final class PairQmp {
                         .put("writable", true));
     }
 
-    /** Returns the names of a node's dirty bitmaps. */
     public List<String> bitmapNames(String node) {
         return List.copyOf(dirtyBytesByBitmap(node).keySet());
     }
 
-    /** Returns the number of dirty bytes in each of a node's bitmaps. */
     public Map<String, Long> dirtyBytesByBitmap(String node) {
         var bytesByBitmap = new LinkedHashMap<String, Long>();
         findNode(node)
@@ -322,7 +315,10 @@ public final class PairQmp {
         return new Command("blockdev-reopen", arguments);
     }
 
-    /** Maps each character device in the reply to its filename, which describes its endpoint. */
+    /**
+     * Maps each character device in a {@code query-chardev} reply to its filename, which describes
+     * its endpoint.
+     */
     public static Map<String, String> parseChardevs(JsonNode reply) {
         var filenames = new HashMap<String, String>();
         reply.forEach(

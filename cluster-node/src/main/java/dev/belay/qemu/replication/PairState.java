@@ -28,12 +28,14 @@ public record PairState(
         @WireName("stored") boolean lockstepCommitted,
         @WireName("keptUntil") long keepAliveDeadline) {
 
-    /** Creates the state of a pair that has not reached lockstep. */
     public PairState(Stage stage, ReplicaId peer, PairAddress address) {
         this(stage, peer, address, false, 0);
     }
 
-    /** The constant names are stored in the state file. */
+    /**
+     * The replica's role and how far the pairing has progressed. Do not rename the constants,
+     * because their names are stored in the state file.
+     */
     public enum Stage {
         /** The primary is syncing to a secondary or mirror, while its guest keeps running. */
         RAISING(false),

@@ -6,8 +6,8 @@ import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 
 /**
- * Tracks one stage of a disk or memory sync. It reports changes in the percentage, updates the time
- * estimate, and detects stalls.
+ * Tracks one stage of a disk or memory sync. It reports the percentage completed, updates an
+ * estimate of the remaining time, and detects stalls.
  */
 public final class SyncProgressTracker {
     private final SyncStage stage;

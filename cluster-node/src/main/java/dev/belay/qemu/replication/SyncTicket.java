@@ -11,9 +11,9 @@ import java.util.function.Consumer;
  * Lets a disk sync acquire a slot in one server's queue of bulk transfers. Only large syncs need a
  * slot.
  *
- * <p>A sync first takes a slot on the receiver, and then waits for a slot on the sender. Incoming
- * and outgoing syncs have separate queues. With a shared queue, two servers that send to each other
- * could fill all slots with incoming syncs and deadlock.
+ * <p>A sync first takes a slot on the receiving server, and then waits for a slot on the sending
+ * server. Incoming and outgoing syncs have separate queues. With a shared queue, two servers that
+ * send to each other could fill all slots with incoming syncs and deadlock.
  */
 public final class SyncTicket implements AutoCloseable {
     private final BulkQueue queue;

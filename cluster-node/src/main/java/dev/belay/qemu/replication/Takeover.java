@@ -82,15 +82,14 @@ public final class Takeover {
     private boolean isClosed;
 
     /**
-     * If this flag is set, the next attempt must query QEMU to find out how far the earlier attempt
-     * got. Guarded by the lock.
+     * If this flag is set, a retry of the preparation must query QEMU to find out how far the
+     * earlier attempt got. Guarded by the lock.
      */
     private boolean wasPreparationAttempted;
 
     /**
      * Creates a takeover without starting it.
-     *
-     * @param lockstepObserved whether QEMU has reported to this process that it is in lockstep
+     * @param lockstepObserved whether this process has seen QEMU enter lockstep
      */
     public Takeover(
             Replica replica,
@@ -131,8 +130,8 @@ public final class Takeover {
      *
      * <p>The guest stays paused until the marker is cleared, because a repeated merge would
      * overwrite the guest's direct writes. If the merge fails, the marker remains and the guest
-     * resumes on the overlays. The pause may take effect a few milliseconds after lockstep ends.
-     * The guest's output is blocked during that gap.
+     * resumes on the overlays. The guest may run for a few milliseconds before the pause takes
+     * effect, but its output is blocked.
      */
     private OverlayMerge prepareLocked(LapTimer lapTimer) throws IOException {
         if (isClosed) {
@@ -247,8 +246,8 @@ public final class Takeover {
                     // Stop the NBD server, through which a surviving primary could write to the
                     // disk copy.
                     qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
-                    // Remove the redirectors to the primary. From now on, output is blocked only at
-                    // the tap.
+                    // Remove the filters that redirect packets to the primary. From now on, output
+                    // is blocked only at the tap.
                     longTimeoutQmp.removeObjects(
                             idsForAllNics(PairQemuArguments::secondaryFilterObjectIds));
                 });
@@ -416,9 +415,9 @@ public final class Takeover {
         }
 
         /**
-         * If any merge has failed, blocks until the replica exits. The guest keeps running on the
-         * unmerged overlays. The takeover never completes, because the merge cannot be retried and
-         * the replica cannot get a new secondary.
+         * After a failed merge, the guest keeps running on the unmerged overlays. The takeover
+         * never completes, because the merge cannot be retried and the replica cannot get a new
+         * secondary.
          */
         private void awaitExitIfMergeFailed() {
             for (var nextLogTime = TimeMark.now();

@@ -24,8 +24,8 @@ import java.util.stream.Stream;
  */
 public final class UnflushedOverlays {
     /**
-     * Below this cluster version, the takeover might be run by an older Belay release, which would
-     * not re-enable flushes.
+     * Flushes stay enabled below this cluster version, because an older Belay release might perform
+     * the takeover and would not turn them back on.
      */
     private static final int MIN_CLUSTER_VERSION = 3;
 
@@ -73,8 +73,7 @@ public final class UnflushedOverlays {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
         overlays.forEach((name, file) -> options.add(namedBlockdevOptions(name, file, false)));
-        // The qemu-io flushes write qcow2's cached metadata to the files, so that the fsync below
-        // covers it.
+        // Flush with qemu-io first, so that the fsync below covers qcow2's cached metadata.
         qmp.runAll(
                 Stream.concat(
                         overlays.keySet().stream()

@@ -23,8 +23,8 @@ public record AccessGrants(Path file) {
     private static final Object WRITE_LOCK = new Object();
 
     public boolean isConfined() {
-        // Files.exists would return false on an I/O error, and the process would then run
-        // unconfined as root. With !notExists, an I/O error counts as confined.
+        // After an I/O error, the process counts as confined. With Files.exists, it would instead
+        // run unconfined as root.
         return !Files.notExists(file);
     }
 
@@ -37,8 +37,7 @@ public record AccessGrants(Path file) {
     }
 
     /**
-     * Replaces the grants for one purpose. Files and connections that are open stay usable.
-     *
+     * Replaces the grants for one purpose. Open files and connections stay usable.
      * @param purpose a label without spaces
      */
     public void set(String purpose, List<AccessGrant> grants) {

@@ -27,7 +27,10 @@ public final class ConsoleLogs {
     /** The number of saved logs is limited because they are stored in RAM. */
     private static final int MAX_SAVED_LOGS = 64;
 
-    /** The VM's name and its epoch, a number that increases with each start of the VM. */
+    /**
+     * A saved log's file name consists of the VM's name and its epoch, a number that increases with
+     * each start of the VM.
+     */
     private static final Pattern SAVED_LOG_NAME =
             Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
 
@@ -68,8 +71,8 @@ public final class ConsoleLogs {
         var directory = savedLogsDir(files.runDir());
         Files.createDirectories(directory);
         var olderLogs = listSavedLogs(directory, files.vm());
-        // createTempFile makes the file readable only by its owner. This matters because a console
-        // log may contain passwords.
+        // A console log may contain passwords, and createTempFile makes the file readable only by
+        // its owner.
         var tempFile = Files.createTempFile(directory, "new", "");
         try {
             Files.write(tempFile, tail);

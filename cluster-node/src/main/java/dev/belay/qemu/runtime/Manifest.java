@@ -96,10 +96,7 @@ public record Manifest(
         return qemu.or(() -> storage);
     }
 
-    /**
-     * Returns true if the replica has no QEMU, which is the case for a mirror and also for a Xen
-     * guest. Valid only for a running replica.
-     */
+    /** Returns true for a mirror or a Xen guest. Valid only for a running replica. */
     public boolean isMirror() {
         return qemu.isEmpty();
     }

@@ -89,15 +89,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("manifest.json");
     }
 
-    /**
-     * Returns the file that stores the state of the replica's pairing. It does not exist while the
-     * replica is unpaired.
-     */
+    /** Returns a file that exists only while the replica is paired. */
     public Path pairStateFile() {
         return dir.resolve("pair.json");
     }
 
-    /** Returns the marker file that is created when contact with the given peer is lost. */
     public Path peerLostMarker(Epoch peerEpoch) {
         return dir.resolve("missed-" + peerEpoch);
     }
@@ -132,7 +128,10 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return (role == Role.QEMU ? qemuSocketDir() : dir).resolve(role.baseName + ".qmp");
     }
 
-    /** Returns the link to the separate directory of a QEMU that libvirt launched. */
+    /**
+     * Returns the link to the {@code StartDirectory}, which holds QEMU's sockets if libvirt
+     * launched QEMU.
+     */
     public Path libvirtLink() {
         return dir.resolve("libvirt");
     }
@@ -142,8 +141,8 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /**
-     * A QEMU launched by libvirt must not access the manifest or the watchdog sockets in the
-     * replica's directory. Such a QEMU gets a separate directory for its own sockets.
+     * A QEMU launched by libvirt gets a separate directory, because it must not access the manifest
+     * or the watchdog sockets.
      */
     private Path qemuSocketDir() {
         return libvirtStartDirectory().map(StartDirectory::path).orElse(dir);

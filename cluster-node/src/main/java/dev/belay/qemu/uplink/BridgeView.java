@@ -40,7 +40,7 @@ public record BridgeView(
      */
     private static final String ENCRYPTION_DEVICE = "belay0";
 
-    /** A device name must match this pattern to be used in a command. */
+    /** A device name must match this pattern before it is passed to an external command. */
     private static final Pattern SAFE_NAME = Pattern.compile("[A-Za-z0-9_.:@+-]+");
 
     /**
@@ -127,9 +127,8 @@ public record BridgeView(
     }
 
     /**
-     * Returns whether the bridge's guests use another server's uplink. If they do, that server can
-     * reach the gateway. A failure to reach it from this server then means that the local uplink is
-     * faulty.
+     * Returns whether the bridge's guests use another server's uplink. That server can reach the
+     * gateway, so if this server cannot, its own uplink is faulty.
      */
     private boolean isFailedOver(String bridge) {
         return !taps(tapNames.failoverBridge(bridge)).isEmpty();

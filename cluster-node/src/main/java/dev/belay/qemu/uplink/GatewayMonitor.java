@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Detects an uplink (the NIC that connects a bridge to the client network) that has a carrier but
  * no connectivity, for example because its switch hangs. The monitor sends ARP requests for the
- * gateway through the uplink itself.
+ * client network's gateway through the uplink itself.
  */
 final class GatewayMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(GatewayMonitor.class);
@@ -77,9 +77,8 @@ final class GatewayMonitor implements AutoCloseable {
     }
 
     /**
-     * Maps each bridge to whether its gateway responds. A bridge is included only after its gateway
-     * has replied at least once. Many gateways never answer these probes, and would otherwise
-     * appear to have failed.
+     * Maps each bridge to whether its gateway responds. Gateways that have never replied are
+     * omitted, because many gateways ignore these probes and would appear to have failed.
      */
     Map<String, Boolean> reachability() {
         return reachability;

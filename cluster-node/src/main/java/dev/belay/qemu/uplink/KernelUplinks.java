@@ -56,7 +56,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Duration NETLINK_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * A tunnel's device alias records its failover ("detour"): bridge, borrower, lender and tunnel
+     * The device alias of a tunnel identifies its failover by bridge, borrower, lender and tunnel
      * ID.
      */
     private static final String ALIAS_FORMAT = "belay-detour %s %s %s %d";
@@ -208,8 +208,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     /**
-     * Queues a change and then announces the guests' new location. Without the announcement, the
-     * switches would keep using the old path for minutes.
+     * Queues a change. If it modifies any device, the guests then announce their new location,
+     * because the switches would otherwise keep using the old path for minutes.
      */
     private CompletionStage<Void> submitAndAnnounce(LinkChange change) {
         return submit(

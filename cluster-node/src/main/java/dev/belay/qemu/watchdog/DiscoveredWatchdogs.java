@@ -13,8 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Extends the watchdog deadlines of a VM that Belay finds running after a node restart, until Belay
- * has reattached to the VM.
+ * Keeps a running VM alive between a node restart and the moment when Belay reattaches to the VM.
  *
  * <p>Each of the VM's processes has a watchdog, whose deadline must be extended whenever the
  * server's lease is renewed. If an extension is late, the watchdog pauses the VM, or kills it if
@@ -37,7 +36,10 @@ public final class DiscoveredWatchdogs {
         }
     }
 
-    /** Returns the VM's watchdogs, or empty if the manifest does not show the VM as running. */
+    /**
+     * Returns empty unless the manifest shows the VM as running. The manifest's field "right" holds
+     * the replica ID.
+     */
     public static Optional<DiscoveredWatchdogs> of(ReplicaFiles files) {
         var incarnation = Incarnation.NONE;
         boolean isRunning = false;

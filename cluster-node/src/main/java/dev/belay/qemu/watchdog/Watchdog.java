@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * Client for one watchdog process ({@code belay-leash}), which normally runs QEMU or a helper
  * program as its child.
  *
- * <p>The watchdog's deadline is extended whenever the cluster renews the server's lease, or a
- * lockstep peer vouches for the VM. If the deadline is not extended, the watchdog pauses or kills
+ * <p>The watchdog's deadline is extended whenever the cluster renews the server's lease, or the
+ * VM's peer confirms that lockstep is intact. Without an extension, the watchdog pauses or kills
  * its child, even if this JVM has hung or died (safety.md 9). All times are CLOCK_BOOTTIME values
  * in nanoseconds.
  */
@@ -73,7 +73,6 @@ public final class Watchdog {
     private final AtomicLong sentDeadline = new AtomicLong();
     private final AtomicBoolean sending = new AtomicBoolean();
 
-    /** True from when the watchdog reports a pause until it reports that the child has resumed. */
     private volatile boolean pauseReported;
 
     /** The deadline of a {@link #wake} call that has not been sent yet, or 0 for none. */

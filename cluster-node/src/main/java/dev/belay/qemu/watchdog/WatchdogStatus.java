@@ -19,8 +19,8 @@ import java.util.Optional;
 public record WatchdogStatus(long watchdogPid, long childPid, long childStartTicks, String state) {
 
     /**
-     * Returns empty if the file is missing or malformed. The watchdog program is called "leash",
-     * and stores its PID under that key.
+     * Reads a status file, or returns empty if it is missing or malformed. The key "leash" holds
+     * the PID of the watchdog program, belay-leash.
      */
     public static Optional<WatchdogStatus> read(Path file) {
         Map<String, String> values = new HashMap<>();

@@ -180,8 +180,7 @@ class CrossSiteCheckTest {
     }
 
     /**
-     * A load balancer may send its own name in the Host header, so the health check must accept any
-     * name. The load balancer needs only the readiness flag.
+     * A load balancer may send its own name in the Host header, and needs only the readiness flag.
      */
     @Test
     void healthCheckWithUnknownHostNameReturnsOnlyReadiness() throws IOException {

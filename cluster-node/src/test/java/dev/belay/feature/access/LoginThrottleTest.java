@@ -15,7 +15,6 @@ class LoginThrottleTest {
         nowNanos += duration.toNanos();
     }
 
-    /** The throttle returns the time to wait, or empty if the attempt is allowed. */
     private boolean tryBeginLogin(String userName, String address) {
         return throttle.beginAttempt(userName, address).isEmpty();
     }

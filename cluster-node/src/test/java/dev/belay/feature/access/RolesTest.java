@@ -53,7 +53,6 @@ class RolesTest {
     private final FakeCluster cluster = new FakeCluster();
     private final Map<String, String> tokens = new HashMap<>();
 
-    /** Issues one token per role, named after that role, and one for the scoped operator. */
     @BeforeEach
     void issueTokens() {
         for (var role : Role.values()) {

@@ -14,8 +14,9 @@ import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the queue of unsent alerts. {@code suppressOutdated} takes the IDs of the open concerns
- * (problems), and a predicate for whether a different problem has reused an alert's ID.
+ * Tests the queue of unsent alerts. {@code suppressOutdated} takes the IDs of the unresolved
+ * problems ("concerns"), and a predicate that tests whether an alert's ID now belongs to a
+ * different problem.
  */
 class AlertOutboxTest {
     private final List<String> sentTitles = new ArrayList<>();

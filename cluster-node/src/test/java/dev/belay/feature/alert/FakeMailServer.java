@@ -20,11 +20,7 @@ import javax.net.ssl.SSLSocket;
  * whose address starts with "no-".
  */
 final class FakeMailServer implements AutoCloseable {
-    /**
-     * A received message.
-     *
-     * @param base64Credentials the Base64 credentials, or empty if the client did not authenticate
-     */
+    /** The credentials are empty if the client did not authenticate. */
     record Mail(
             boolean isEncrypted, String base64Credentials, List<String> recipients, List<String> lines) {
         String header(String name) {

@@ -10,10 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/**
- * Tests the periodic HTTP requests that show an external monitoring service that the cluster is
- * alive.
- */
+/** Tests the periodic HTTP requests that signal the cluster's liveness to an external monitor. */
 class HeartbeatChannelTest {
 
     @Test

@@ -35,7 +35,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Checks that the Raft leader runs the scheduled backups and records their results. */
+/**
+ * Checks that the Raft leader runs the scheduled backups, and reports problems to operators as
+ * {@link Concern}s.
+ */
 @Timeout(120)
 class DailyBackupsTest {
     private static final ActorTestKit TEST_KIT = ActorTestKit.create();
@@ -43,7 +46,6 @@ class DailyBackupsTest {
     private static final AuditRecord AUDIT_RECORD =
             new AuditRecord(FakeCluster.START_TIME, "root", "", "", "");
 
-    /** The last progress line of a successful backup. */
     private static final String SUCCESS_PROGRESS_LINE =
             "{\"done\":true,\"server\":\"alpha\",\"folder\":\"/backup/web-1\"}\n";
 

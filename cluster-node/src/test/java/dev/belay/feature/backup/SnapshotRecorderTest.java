@@ -18,7 +18,7 @@ class SnapshotRecorderTest {
     private final FakeCluster cluster = new FakeCluster();
     private final BackupOwners owners = cluster.backupHistory.owners();
 
-    /** Simulates the restart by creating a second recorder. */
+    /** Simulates a node restart by creating a second recorder. */
     @Test
     void pendingSnapshotFailsAfterNodeRestart() {
         cluster.clusterVersion = ClusterVersion.NEWEST;

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the cluster overview endpoints. The API calls a problem that needs attention a "concern".
- * {@code TestNode} also validates each response against the OpenAPI document.
+ * Tests the cluster overview endpoints. A "concern" is a problem that needs attention. {@code
+ * TestNode} also validates each response against the OpenAPI document.
  */
 @Timeout(300)
 class OverviewApiTest {
@@ -66,9 +66,7 @@ class OverviewApiTest {
         assertThat(response.body().at("/concerns/0/id").asText()).isEqualTo("votes/cluster");
     }
 
-    /**
-     * The field "fates" lists the predicted outcome for each VM. BOOTS means that the VM restarts.
-     */
+    /** The field "fates" holds the forecast for each VM. BOOTS means that the VM restarts. */
     @Test
     void forecastsFailoverAndRejectsUnknownServer() {
         node.createVm("web");

@@ -278,8 +278,8 @@ class VmChangeApiTest {
     }
 
     /**
-     * If a missing level meant the default level, reapplying an old file could silently lower the
-     * VM's protection.
+     * If an omitted protection level meant the default level, reapplying an old specification could
+     * silently lower the VM's protection.
      */
     @Test
     void specWithoutLevelKeepsCurrentLevel() {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests the queue that limits how many large data copy jobs run at once. */
+/** Tests the queue that limits how many large copy jobs run at once. */
 @Timeout(60)
 class BulkQueueTest {
     private final BulkQueue queue = new BulkQueue();
@@ -79,10 +79,7 @@ class BulkQueueTest {
                 .hasMessage("a and b");
     }
 
-    /**
-     * Starts a job. If the job would have to wait, this method throws an exception that lists the
-     * running jobs.
-     */
+    /** Starts a job, or throws with the names of the running jobs if it would have to wait. */
     private Slot startOrThrow(Urgency urgency, int priority, String name) {
         return queue.acquire(
                 urgency,

@@ -15,7 +15,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests how checksums locate the differences between two copies of a disk. */
+/** Tests how checksums (one hash per chunk) locate the differences between two copies of a disk. */
 class DiskChecksumsTest {
     private static final int MAX_RANGES = 100;
     private static final int CHUNK_BYTES = 256 * 1024;

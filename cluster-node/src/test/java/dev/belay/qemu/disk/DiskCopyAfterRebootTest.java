@@ -68,10 +68,7 @@ class DiskCopyAfterRebootTest {
                 baseFile, Files.readString(baseFile).replace(HostBoot.currentId(), "another"));
     }
 
-    /**
-     * Prepares the copy for a sync, and returns its base epoch, or empty if the base epoch was
-     * lost.
-     */
+    /** Returns the copy's base epoch, or empty if it was lost. */
     private Optional<Epoch> prepareNextSync() throws IOException {
         return diskCopies.prepareForSync(SPEC, EPOCH.next(), DiskHistory.HAS_RUN, false);
     }

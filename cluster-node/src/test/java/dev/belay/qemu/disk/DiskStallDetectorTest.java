@@ -73,10 +73,7 @@ class DiskStallDetectorTest {
         await().atMost(TIMEOUT).untilFalse(isStalled);
     }
 
-    /**
-     * Returns whether no report arrives within 2.5 seconds. A running detector reports once per
-     * second.
-     */
+    /** A running detector reports several times per second. */
     private boolean haveReportsStopped() throws InterruptedException {
         int countBefore = reportCount.get();
         Thread.sleep(2500);

@@ -27,8 +27,8 @@ class FormerVmDisksTest {
     private static final VmName VM = new VmName("web");
 
     /**
-     * The disk history of the last of three successive VMs with the same name. This VM inherits the
-     * disks of the first VM. The second VM failed to start.
+     * Three successive VMs have had this name. This is the disk history of the third, which
+     * inherits the first VM's disks. The second VM failed to start.
      */
     private static final DiskHistory INHERITING_HISTORY =
             new DiskHistory(new Epoch(7), false)

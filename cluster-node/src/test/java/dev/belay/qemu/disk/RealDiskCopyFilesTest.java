@@ -129,8 +129,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * A duplicate request is harmless during the sync. After the sync, the request must be
-     * rejected, because it would invalidate a copy that may hold the latest data.
+     * Repeating {@code prepareForSync} is harmless during a sync. After the sync, the call must
+     * fail, because it would invalidate a copy that may hold the latest data.
      */
     @Test
     void rejectsSecondSyncForAlreadySyncedEpoch() throws IOException {
@@ -155,8 +155,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The request fails because the disk size comes from an image that has been deleted. The
-     * existing copy must stay intact, since it may be the only copy left.
+     * Preparation fails because the second disk takes its size from a deleted image. The first
+     * disk's copy must stay intact, since it may be the only one left.
      */
     @Test
     void syncPreservesExistingCopyWhenImageIsMissing() throws IOException {
@@ -260,7 +260,6 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.paths().diskFile(VM, spec.disks().getLast())).hasSize(MIB);
     }
 
-    /** Starts the VM and writes the value to the first byte of its disk. */
     private void startAndWriteFirstByte(int value, DiskSpec disk) throws IOException {
         diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
         diskCopies.markInUse(VM);
@@ -271,7 +270,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The history of a VM that reuses the name of a deleted VM whose last epoch was {@code EPOCH}.
+     * The history of a VM that reuses a deleted VM's name. The deleted VM's last epoch was {@code
+     * EPOCH}.
      */
     private static final DiskHistory RECREATED_VM_HISTORY = new DiskHistory(EPOCH, false);
 
@@ -331,8 +331,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * Overlays refer to their backing file by path. After the move, that path belongs to the new
-     * VM's disk, so a later merge would write to the wrong disk.
+     * Overlays refer to their backing file by path. Once a copy has been moved aside, that path
+     * belongs to the new VM's disk, so a later merge would write to the wrong disk.
      */
     @Test
     void mergesOverlaysBeforeMovingCopyAside() throws IOException {
@@ -618,8 +618,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The directory is named "shop.before-e1.of-web" if the node crashed while handing the disks to
-     * the new VM.
+     * The directory "shop.before-e1.of-web" is left behind if the node crashes while transferring
+     * the disks of "web" to the new VM "shop".
      */
     @ParameterizedTest
     @ValueSource(strings = {"web", "shop.before-e1.of-web"})
@@ -667,7 +667,7 @@ class RealDiskCopyFilesTest {
         assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
     }
 
-    /** Between listing the file and removing it, another VM with the same name starts. */
+    /** Another VM with the same name starts after the file is listed. */
     @Test
     void refusesToRemoveFileThatNowBelongsToAnotherVm() throws IOException {
         startAndWriteFirstByte(65, ROOT_DISK);

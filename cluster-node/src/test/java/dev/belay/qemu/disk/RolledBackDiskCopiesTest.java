@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a server that was restored from a backup or snapshot. Its disk copies are outdated,
- * although the cluster may still record them as up to date.
+ * Tests a server that was rolled back to a backup or snapshot. Its disk copies are outdated,
+ * although the cluster may record them as up to date.
  */
 class RolledBackDiskCopiesTest {
     private static final VmName VM = PreviousClusterDisksTest.VM;
@@ -59,9 +59,7 @@ class RolledBackDiskCopiesTest {
         diskCopies.prepareForStart(SPEC, new Epoch(3), DiskHistory.HAS_RUN);
     }
 
-    /**
-     * An operator can delete the marker to start from the outdated copies if no newer copies exist.
-     */
+    /** This lets an operator start from the outdated copies if no newer ones exist. */
     @Test
     void deletingRollbackMarkerAllowsStart() throws IOException {
         Files.delete(diskCopies.paths().rollbackFile(VM));

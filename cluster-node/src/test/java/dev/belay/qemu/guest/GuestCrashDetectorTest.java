@@ -132,7 +132,7 @@ class GuestCrashDetectorTest {
         assertThat(detector.findProblem()).isEmpty();
     }
 
-    /** Each change to the text would add an event to the cluster log. */
+    /** Each change to the problem's description would add an event to the cluster log. */
     @Test
     void keepsProblemTextStableDuringRebootLoop() throws IOException {
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP);

@@ -20,7 +20,7 @@ class QemuImgCommandTest {
     }
 
     /**
-     * An increment of 39 yields the maximum niceness of 19, whatever the test's own niceness is.
+     * The option "-n 39" yields the maximum niceness of 19, whatever the test's own niceness is.
      */
     @Test
     void runsAtLowPriorityWithArgumentsInOrder(@TempDir Path directory) {

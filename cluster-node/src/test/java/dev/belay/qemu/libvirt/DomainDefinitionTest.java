@@ -21,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** A start definition is the domain XML as Belay rewrites it for one start of the VM. */
 class DomainDefinitionTest {
     private static final String XML =
             """

@@ -32,8 +32,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests {@link ResumeGuard}, which keeps an administrator from resuming a guest on either side of a
- * live migration. Each test migrates a VM without devices. It runs once with Belay's own QEMU, and
- * once with the QEMU that comes with each tested libvirt version.
+ * live migration. Each test migrates a VM without devices, using Belay's own QEMU and the QEMU of
+ * each tested libvirt version.
  */
 @Tag("libvirt")
 class ResumeGuardTest {

@@ -66,7 +66,8 @@ class MirrorMonitorTest {
     }
 
     /**
-     * Polls the count, because a connection can be established before the daemon has counted it.
+     * Polls the number of connection attempts, because a connection can be established before the
+     * daemon has counted it.
      */
     private static void awaitAttempts(AtomicInteger attempts, int expected) {
         await().atMost(Duration.ofSeconds(60))

@@ -13,9 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the nftables set that lists the tap devices that may pass traffic. Each entry has a timeout
- * in milliseconds. The tests use this machine's kernel and require root. Each operation returns an
- * error, or an empty result on success.
+ * Tests the nftables set of tap devices that may pass traffic. Timeouts are in milliseconds. Each
+ * operation returns an error, or empty on success. The tests use this machine's kernel and require
+ * root.
  */
 @Tag("network")
 @Timeout(300)

@@ -39,8 +39,8 @@ class CloudInitSeedIsoTest {
     }
 
     /**
-     * Returns the contents of the root directory's entries by name. ISO 9660 names the entries "."
-     * and ".." with the bytes 0 and 1.
+     * Returns the contents of the root directory's entries by name. ISO 9660 encodes the names "."
+     * and ".." as the bytes 0 and 1.
      */
     private static Map<String, String> readFiles(ByteBuffer iso) {
         var contents = new HashMap<String, String>();
@@ -93,7 +93,8 @@ class CloudInitSeedIsoTest {
     }
 
     /**
-     * With a new instance ID, cloud-init would repeat its first-boot setup on the inherited disks.
+     * If a VM reuses another VM's disks, a new instance ID would make cloud-init repeat its
+     * first-boot setup.
      */
     @Test
     void keepsOriginalInstanceIdWhenDisksAreInherited() {

@@ -24,9 +24,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * While a VM is paired with a second server, the {@link PairListener} handles the VM's disk errors.
- * An error must not be lost if it occurs while the pair is being shut down. The VM in this test
- * runs on disks that it borrows from the second server.
+ * While a VM has a second replica on another server, the two form a pair, and a {@link
+ * PairListener} handles the VM's disk errors. An error that occurs while the pair shuts down must
+ * not be lost. The test VM uses ("borrows") the other server's disks.
  */
 @Timeout(300)
 class DiskErrorDuringPairShutdownTest {

@@ -126,8 +126,8 @@ class GuestFreezeSessionTest {
     }
 
     /**
-     * On startup, {@link GuestClock} checks for frozen file systems. The same check also finds a
-     * guest that was frozen on another server.
+     * On startup, {@link GuestClock} checks for frozen file systems, including those frozen on
+     * another server.
      */
     @Test
     void thawsGuestLeftFrozenByPreviousNodeProcess() {

@@ -25,7 +25,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Stream;
 
 /**
- * Creates a running {@link Replica} and collects its events. Any process can take the place of both
+ * Creates a running {@link Replica} and collects its events. One arbitrary process acts as both
  * QEMU and its watchdog.
  */
 final class RunningReplicaFixture {

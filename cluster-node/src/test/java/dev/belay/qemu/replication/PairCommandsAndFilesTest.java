@@ -280,8 +280,7 @@ class PairCommandsAndFilesTest {
         assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of("root")))
                 .containsExactly("root");
         assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of())).containsExactly("root");
-        // Only the root disk's overlays are required, because the data disk's overlays have already
-        // been merged.
+        // The data disk's overlays are already merged, so only the root disk's are required.
         assertThatThrownBy(() ->
                         afterRestart.prepareForStart(
                                 spec(ROOT_DISK, dataDisk), epoch, DiskHistory.HAS_RUN))

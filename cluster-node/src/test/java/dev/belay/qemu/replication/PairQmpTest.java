@@ -18,7 +18,6 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests {@link PairQmp} against a scripted QMP server. */
 class PairQmpTest {
     private static final ReplicaId REPLICA_ID =
             new ReplicaId(
@@ -33,8 +32,8 @@ class PairQmpTest {
     private Path dir;
 
     /**
-     * QEMU's "yank" command forcibly closes connections that "query-yank" has listed. "yank" fails
-     * if a listed connection has closed in the meantime.
+     * QEMU's "yank" command forcibly closes connections. It fails if one of them has closed since
+     * "query-yank" listed it.
      */
     @Test
     void yankRetriesWhenConnectionClosesConcurrently() throws Exception {

@@ -201,8 +201,8 @@ class ReplicaCommandAndFilesTest {
     }
 
     /**
-     * VMs keep running while the node is updated, so the node must be able to read the manifests of
-     * an earlier release.
+     * VMs keep running while Belay is updated, so it must be able to read the manifests of an
+     * earlier release.
      */
     @Test
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {

@@ -12,8 +12,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how a bridge's uplink (its physical NIC) is detected and rated. An uplink failover reroutes
- * VM traffic through another server over the cluster network.
+ * Tests how a bridge's uplink (its physical NIC) is found and its health determined. An uplink
+ * failover reroutes VM traffic through another server over the cluster network.
  */
 class BridgeViewTest {
     private static final int BRIDGE_INDEX = 1;

@@ -25,7 +25,6 @@ final class EchoTraffic implements AutoCloseable {
     private final AtomicLong roundTripCount = new AtomicLong();
     private final AtomicLong maxRoundTripNanos = new AtomicLong();
 
-    /** The longest scheduling stall of the test machine. */
     private final AtomicLong maxSchedulingStallNanos = new AtomicLong();
 
     private volatile boolean isStopped;

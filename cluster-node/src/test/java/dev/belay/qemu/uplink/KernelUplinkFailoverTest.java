@@ -258,8 +258,8 @@ class KernelUplinkFailoverTest {
     }
 
     /**
-     * Sends numbered datagrams from the guest, and returns the numbers that the client receives.
-     * The datagrams are broadcast, so that they take every available path.
+     * Broadcasts numbered datagrams, so that they take every available path, and returns the
+     * numbers that the client receives.
      */
     private List<Integer> broadcastFromGuest() throws Exception {
         var receivedIds = new ArrayList<Integer>();

@@ -17,8 +17,8 @@ import java.util.List;
  * Builds a test network from network namespaces. Each of three servers has an uplink to the client
  * switch and a link to the cluster network (MTU 1500). A guest is attached to the first server.
  *
- * <p>Parameters named {@code host} select a namespace: a server's name for that server, "guest" for
- * the guest, or "lan" for the switches.
+ * <p>A {@code host} parameter selects a namespace: a server's name, "guest", or "lan" for the
+ * switches.
  */
 final class UplinkTestNetwork implements AutoCloseable {
     static final List<ServerName> SERVERS =

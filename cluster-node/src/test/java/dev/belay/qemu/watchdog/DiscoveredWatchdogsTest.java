@@ -30,9 +30,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A restarted node must forward lease grants to its VMs' watchdogs even before it has reattached to
- * the VMs. Otherwise a watchdog's deadline could expire in the meantime, and the watchdog would
- * pause or kill its VM.
+ * A restarted node must forward each lease grant, as a new deadline, to its VMs' watchdogs even
+ * before it reattaches to the VMs. Otherwise a watchdog could time out and pause or kill its VM.
  */
 @Timeout(120)
 class DiscoveredWatchdogsTest {
@@ -61,8 +60,8 @@ class DiscoveredWatchdogsTest {
     }
 
     /**
-     * The manifest lists no process to reattach to, so only {@link DiscoveredWatchdogs} can have
-     * sent the grant.
+     * The VM's manifest file lists no process to reattach to, so only {@link DiscoveredWatchdogs}
+     * can have sent the grant.
      */
     @Test
     void restartedNodeSendsGrantBeforeReattaching(@TempDir Path dir) throws IOException {

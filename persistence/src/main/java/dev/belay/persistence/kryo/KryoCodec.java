@@ -66,8 +66,8 @@ public final class KryoCodec {
     }
 
     /**
-     * Creates a codec for tests of stored types. This codec does not support actor references.
-     *
+     * Creates a codec with which tests can check persisted types. It does not support actor
+     * references.
      * @throws IllegalArgumentException if IDs, manifests or classes collide
      */
     public static KryoCodec of(Collection<? extends KryoTypes> types) {
@@ -99,9 +99,8 @@ public final class KryoCodec {
     }
 
     /**
-     * Returns whether the manifest belongs to a legacy storage format. Data in such a format is
-     * upcast (converted to the current type) when it is read. Returns false for all message
-     * manifests.
+     * Returns whether the manifest belongs to a legacy storage format, which is converted to the
+     * current type on reading. Returns false for all message manifests.
      */
     public boolean isLegacyManifest(String manifest) {
         return types.findEntry(manifest).map(TypeTable.ManifestEntry::needsUpcast).orElse(false);

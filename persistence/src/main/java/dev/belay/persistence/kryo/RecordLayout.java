@@ -58,10 +58,7 @@ final class RecordLayout {
         return accessors[position].getReturnType();
     }
 
-    /**
-     * Returns the positions of all components, sorted by wire name. The caller must not modify the
-     * array.
-     */
+    /** The caller must not modify the array. */
     int[] positionsInWireNameOrder() {
         return positionsInWireNameOrder;
     }

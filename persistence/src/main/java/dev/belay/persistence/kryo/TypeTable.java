@@ -196,8 +196,8 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     /**
-     * Returns the manifest registered through {@link #writtenAs}, if there is one and the first
-     * cluster version supports the object. Otherwise returns the current manifest.
+     * Returns the type's legacy manifest if it has one and nodes at the first cluster version can
+     * read the object. Otherwise returns the current manifest.
      */
     private Optional<String> manifestToWrite(Object object) {
         var legacyManifest = legacyManifestsByClass.get(object.getClass());

@@ -56,14 +56,14 @@ import org.slf4j.LoggerFactory;
  * Gives this node access to the journal, which is the cluster's Raft-replicated event store
  * ("cluster log" in user-facing text). Every node has a client that sends requests to the leader. A
  * voting node also runs a local voter (a Raft peer). The voters are either fixed by the
- * configuration, or dynamic. Dynamic voters change as nodes join and leave.
+ * configuration, or dynamic: they change as nodes join and leave.
  *
- * <p>The node starts the journal first and closes it last. The journal must work without an actor
- * system, because it is needed earlier, for leases and for founding the Pekko cluster.
+ * <p>The node starts the journal first and closes it last. Leases and the founding of the Pekko
+ * cluster need the journal before an actor system exists, so it must work without one.
  *
- * <p>Quorum reads and writes of the journal are asynchronous. They complete within the request
- * timeout, on virtual threads, and report failures as a {@link JournalException}. Operations on the
- * set of voters may take longer or fail with other exceptions.
+ * <p>Quorum reads and writes are asynchronous. They complete within the request timeout, on virtual
+ * threads, and fail with a {@link JournalException}. Operations on the set of voters may take
+ * longer or fail with other exceptions.
  */
 public final class RaftJournal implements LeaseAuthority, ClusterFormation, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftJournal.class);
@@ -502,8 +502,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Returns whether the failure shows that a voter has a journal directory and is waiting for the
-     * leader to add it.
+     * Returns whether the failure comes from a voter that has a journal directory and is waiting
+     * for the leader to add it.
      */
     private static boolean isWaitingToBeAddedError(Throwable failure) {
         return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)

@@ -29,8 +29,8 @@ import scala.jdk.javaapi.FutureConverters;
  * <p>Pekko distinguishes rejected writes from failed writes. A write is <em>rejected</em> if an
  * event's guard (precondition) does not hold or the event cannot be serialized. A rejection
  * guarantees that nothing was stored. A write <em>fails</em> on a sequence number conflict or a
- * timeout. After a failure, the entity stops and replays its events before its next decision
- * (safety.md 4).
+ * timeout. After a failure, the persistent actor (entity) stops and replays its events before its
+ * next decision (safety.md 4).
  */
 public final class RaftJournalPlugin extends AsyncWriteJournal {
     private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");

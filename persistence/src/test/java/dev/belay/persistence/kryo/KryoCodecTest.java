@@ -244,9 +244,8 @@ class KryoCodecTest {
     record TownList(List<Object> towns) {}
 
     /**
-     * Returns a codec that registers the class of {@code defaults} as extensible, so that later
-     * cluster versions may append record components. Version 1 has two components.
-     *
+     * Returns a codec whose town record is extensible: later cluster versions may append
+     * components. Version 1 has two components.
      * @param laterComponentCounts the number of components in each later version
      */
     private static KryoCodec townCodec(Record defaults, int... laterComponentCounts) {

@@ -11,9 +11,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that the records and enums to which a registered record refers are also registered with
- * Kryo. An unregistered type would fail to serialize in a running cluster. Implementations of an
- * interface-typed component are not checked.
+ * A type that is not registered with Kryo would fail to serialize in a running cluster. This test
+ * checks nested records and enums, but not the implementations of an interface-typed component.
  */
 class NestedTypeRegistrationTest {
     @Test

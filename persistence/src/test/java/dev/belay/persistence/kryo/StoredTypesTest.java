@@ -198,9 +198,6 @@ class StoredTypesTest {
                             List.of(PRIMARY_REPLICA_ID)),
                     Optional.of(new Vm.Problem(TIMESTAMP, "its guest resets itself")));
 
-    /**
-     * A format 2 VM whose specification also has a kernel, a NIC, a placement and a latency budget.
-     */
     private static final Vm FULLY_POPULATED_VM =
             FORMAT_2_VM.withIntent(
                     FORMAT_2_VM

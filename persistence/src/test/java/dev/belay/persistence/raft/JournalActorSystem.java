@@ -8,7 +8,7 @@ import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
 
-/** An actor system for tests, which stores its events in a {@link RaftJournal}. */
+/** A test actor system that stores its events in a {@link RaftJournal}. */
 final class JournalActorSystem implements AutoCloseable {
     private static final String CONFIG =
             """

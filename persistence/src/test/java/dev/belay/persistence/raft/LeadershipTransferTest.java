@@ -17,7 +17,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Transfers Raft leadership while writes continue. */
 @Tag("journal")
 class LeadershipTransferTest {
     @TempDir Path directory;

@@ -52,8 +52,8 @@ class LeaseAndFormationTest {
     }
 
     /**
-     * Returns a task that renews the lease in a loop. The task's result is the number of renewals
-     * that started after the fencing and were wrongly granted.
+     * Returns a task that keeps renewing the lease, and counts the renewals that were granted
+     * although they started after the server was fenced.
      */
     private static Callable<Integer> renewalLoop(
             RaftJournal journal,

@@ -22,20 +22,17 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Tests a voter whose directory is replaced by an older copy, as when a machine snapshot is
  * restored.
  *
- * <p>Each voter reports a counter that normally only increases. The other voters record this
- * counter in the file "voters-ages". If a voter reports less than the recorded value, it was rolled
- * back.
- *
- * <p>The marker file "was-set-back" means that a rollback was detected. The marker file
- * "begins-anew" means that the voter has not finished resyncing.
+ * <p>Each voter reports an increasing freshness counter, which the other voters record in the file
+ * "voters-ages". A lower value reveals a rollback. The marker file "was-set-back" means that a
+ * rollback was detected, and "begins-anew" that a resync is unfinished.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RolledBackVoterTest {
     @TempDir Path directory;
 
     /**
-     * Only "a" and "b" store the second event, and the rollback removes it from "b". If "b" and "c"
-     * then elected a leader, the event would be lost.
+     * This test writes two events. Only "a" and "b" store the second, and "b" loses it when it is
+     * rolled back. If "b" and "c" then elected a leader, the event would be lost for good.
      */
     @Test
     void rolledBackVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
@@ -122,10 +119,7 @@ class RolledBackVoterTest {
         DirectoryTrees.copy(directory.resolve("copy"), voters.directory(name));
     }
 
-    /**
-     * Waits until the observer has recorded at least the given freshness counter for the voter. A
-     * voter increments and reports its counter right after starting.
-     */
+    /** A voter increments and reports its counter right after starting. */
     private static void awaitRecordedCounter(
             TestVoters voters, String observer, String voter, long counter) {
         var countersFile = voters.directory(observer).resolve("voters-ages");

@@ -178,7 +178,7 @@ public final class TestVoters implements AutoCloseable {
     /**
      * Retries a leadership transfer until the given voter is the leader. A transfer can fail on a
      * busy machine, or if the leader has just appended an internal entry that has not reached the
-     * target.
+     * given voter.
      */
     void forceLeader(String name) {
         await().atMost(TIMEOUT)

@@ -154,8 +154,8 @@ class VoterChangeTest {
     }
 
     /**
-     * Ratis may wait for the dead voter forever. In that case the leader reports a fatal error, and
-     * the test restarts the leader.
+     * Ratis may wait forever for a voter that dies while it is being added. In that case the leader
+     * reports a fatal error, and the test restarts the leader.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 30, 100, 300})

@@ -135,8 +135,8 @@ final class VoterProcess {
     }
 
     /**
-     * Returns the input line that makes a leader move the Raft membership one step toward the given
-     * voters.
+     * Returns a line for the process's standard input. If the process is the leader, the line makes
+     * it perform the next Raft membership change toward the given voters.
      */
     static String changeVotersLine(Map<String, String> voters) {
         return voters.entrySet().stream()

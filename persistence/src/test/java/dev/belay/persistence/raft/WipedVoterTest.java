@@ -174,7 +174,8 @@ class WipedVoterTest {
             wipe(voters, "b");
             awaitResult(voters.journal("a").readmit("b"));
             voters.stopVoter("a");
-            // Voter b is readmitted but not a member yet, so b and c do not form a majority.
+            // Voter "b" is readmitted but not yet back in the Raft group, so "b" and "c" do not
+            // form a majority.
             voters.startVoter("b");
             assertThatThrownBy(() -> appendEvent(voters.journal("c"), 2))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
@@ -227,7 +228,7 @@ class WipedVoterTest {
             assertThat(voters.directory("b").resolve("was-not-counted")).exists();
             var restartedVoter = voters.startVoter("b");
 
-            // Poll quickly, so that c is stopped as soon as b is a full member.
+            // Poll quickly, to stop "c" as soon as "b" is a full member.
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(TestVoters.TIMEOUT)
                     .until(() -> voters.journal("a").voterIds().contains("b"));

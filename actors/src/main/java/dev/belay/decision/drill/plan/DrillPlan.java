@@ -99,11 +99,6 @@ public record DrillPlan(
         return lastDrills.stream().filter(drill -> drill.server().equals(server)).findFirst();
     }
 
-    /**
-     * Returns the server whose drill should start now, if any.
-     *
-     * @param servers all servers of the cluster
-     */
     public Optional<ServerName> dueServer(Instant now, Collection<ServerName> servers) {
         return currentWindowStart(now)
                 .flatMap(windowStart ->
@@ -141,8 +136,8 @@ public record DrillPlan(
     }
 
     /**
-     * Returns whether the server has had no drill for a month. A refused drill does not count, so
-     * the server stays due. It is retried after the other due servers.
+     * Returns whether the server has had no drill for a month. A refused drill does not count, and
+     * is retried after the drills of the other due servers.
      */
     private boolean isDue(ServerName server, ZonedDateTime windowStart) {
         return lastDrillOf(server)

@@ -16,8 +16,8 @@ import java.time.Instant;
 import java.util.stream.Stream;
 
 /**
- * The pure state machine for scheduled failover drills. A drill is recorded in the journal before
- * it starts. That record prevents a second start, even if the node that runs the drill fails.
+ * The pure state machine for scheduled drills, which rehearse a server failure. A drill is recorded
+ * in the journal before it starts, so it never starts twice, even if the node that runs it fails.
  */
 public final class DrillPlanStateMachine {
     private DrillPlanStateMachine() {}
@@ -48,9 +48,8 @@ public final class DrillPlanStateMachine {
         return switch (event) {
             case DrillsPlanned(var at, var schedule) ->
                     new DrillPlan(schedule, at, state.lastDrills());
-            // If the previous drill needs attention, keep the server flagged until the new drill
-            // succeeds. To do so, give the new drill the initial verdict OTHERWISE (did not go as
-            // forecast).
+            // If the previous drill needs attention, start with the verdict OTHERWISE (not as
+            // forecast), which keeps the server flagged until the new drill succeeds.
             case DrillBegan(var at, var server) ->
                     withLastDrill(
                             state,

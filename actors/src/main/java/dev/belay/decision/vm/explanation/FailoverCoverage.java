@@ -48,8 +48,8 @@ final class FailoverCoverage {
     }
 
     /**
-     * Returns whether another server could host the VM, even if all VMs of its server failed over
-     * together.
+     * Returns whether another server could host the VM, even if all VMs on its current server
+     * failed over together.
      */
     static boolean hasFailoverTarget(Present state, ReplicaId replicaId, ClusterView view) {
         var excludedServers =
@@ -92,7 +92,6 @@ final class FailoverCoverage {
                                                 state.vm(), view, currentServer)));
     }
 
-    /** Explains why the mirror's server could not start the VM. */
     static String explainWhyMirrorServerCannotStartVm(Running state, ClusterView view) {
         return memoryShortage(state, view).isPresent()
                 ? describeMissingFailoverTarget(state, state.replicaId().server(), view)

@@ -310,10 +310,7 @@ public record VmEvacuationStatus(
                         : "its other server, %s, is not responding".formatted(peerServer));
     }
 
-    /**
-     * Returns the status of a running VM. A "disk lender" is a mirror whose disks the VM uses
-     * instead of its local disks.
-     */
+    /** A disk lender is a mirror whose disks the VM uses instead of its local disks. */
     private static VmEvacuationStatus statusWhileRunning(
             Running state, Maintenance maintenance, ClusterView view) {
         var spec = state.spec();
@@ -379,8 +376,8 @@ public record VmEvacuationStatus(
 
     private static boolean mayFindSecondServer(Running state, ClusterView view) {
         var refusals = state.vm().pairingAttempts().refusals();
-        // A retry can help if a server refused or a sync failed. If the servers were ruled out
-        // based on the cluster view, a retry gives the same result.
+        // A retry can help if a server itself refused the VM or a sync failed. It cannot help if
+        // the cluster view already rules out the other servers.
         boolean canRetrySucceed =
                 refusals.isEmpty()
                         || isOldReplicaTerminating(state, view)

@@ -38,19 +38,19 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Builds the user-facing description of a VM's state. The description includes the cause of the
- * state and what the operator can do.
+ * Describes a VM's state to the operator, including its cause and possible remedies.
+ *
+ * <p>A disk lender is a mirror whose disks the VM uses instead of its local copy. In {@code
+ * GoingSolo}, one of the VM's two replicas (the winner) continues alone.
  */
 public final class VmExplanation {
     private VmExplanation() {}
 
     /** How well the VM is protected against the next failure, relative to its configured level. */
     public enum Protection {
-        /** The VM is syncing to a second server. */
         SYNCING,
         /** The VM is not running, or is starting, stopping or failing over. */
         UNPROTECTED,
-        /** The VM is protected against the failures that its level covers. */
         PROTECTED,
         /** The VM is running, but has a problem or is not protected against the next failure. */
         DEGRADED

@@ -30,12 +30,12 @@ import java.util.Optional;
  *  Running, borrowing  --lender has capacity----> Syncing
  *  Running, borrowing  --lender or link lost----> Stopping, then restart on the lender's server
  *  Syncing             --SyncFailed-------------> Running, borrowing
- *  Syncing             --GuestSent--------------> GoingSolo on the lender's server
+ *  Syncing             --GuestMemorySent--------> GoingSolo (alone on the lender's server)
  * </pre>
  *
  * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that
- * missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once a guest
- * has been sent, it never resumes on the source (safety.md 24).
+ * missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once its
+ * memory has been sent, a guest never resumes on the source (safety.md 24).
  */
 final class BorrowedDisks {
     private BorrowedDisks() {}
@@ -327,7 +327,6 @@ final class BorrowedDisks {
         };
     }
 
-    /** Lets the migrated guest continue alone ("solo") on the lender's server. */
     private static VmDecisionBuilder onGuestMemorySent(
             VmDecisionBuilder builder, Syncing state, ReplicaId diskLender) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), diskLender)) {

@@ -28,9 +28,10 @@ public final class DiskGrowth {
     }
 
     /**
-     * Returns why the disks cannot grow now. Growing drops the second server's copy, so the request
-     * is refused if that copy is needed or cannot be recreated. The copy is needed if local storage
-     * is failing, or if the VM is running on that copy (the "disk lender").
+     * Returns why the disks cannot grow now. Growing drops the second server's copy, so it is
+     * refused if that copy is needed or cannot be recreated. The copy is needed if local storage is
+     * failing, or if the VM is already running on the second server's disks (that server is then
+     * the "disk lender").
      */
     static Optional<String> rejectionReason(VmState.Present state, ClusterView view) {
         if (state instanceof VmState.Syncing) {

@@ -11,9 +11,9 @@ import dev.belay.decision.vm.state.VmState;
 import java.util.Optional;
 
 /**
- * Restores the disks that a stopped VM had before it was reverted to a backup or snapshot. The undo
- * is recorded as another revert, followed by a {@code DisksInherited} event that reattaches the
- * earlier disks (safety.md 29).
+ * Undoes a revert to a backup or snapshot, so that a stopped VM uses its previous disks again. The
+ * undo is recorded as another revert, followed by {@code DisksInherited}, which reattaches those
+ * disks (safety.md 29).
  */
 final class RevertUndo {
     private RevertUndo() {}

@@ -89,9 +89,8 @@ final class SecondServerSearch {
                 vm.needsLockstep()
                         && vm.assumingLevel(ProtectionLevel.RESTART).needsMirror()
                         && !PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, replicaId, view)
-                        // Fall back to a mirror only on a server that has reported its QEMU
-                        // version. A server without such a report has just joined, and may still
-                        // qualify for lockstep.
+                        // Ignore servers that have not reported their QEMU version. They have just
+                        // joined, and may turn out to qualify for lockstep.
                         && PairEligibility.candidates(
                                         vm, PairPurpose.MIRROR, view, replicaId, priorRefusals)
                                 .anyMatch(server -> server.qemu().isPresent());

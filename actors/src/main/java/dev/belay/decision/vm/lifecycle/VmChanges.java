@@ -157,8 +157,8 @@ final class VmChanges {
     }
 
     /**
-     * Returns an error message template if ISOs cannot be changed now. They cannot be changed while
-     * the guest exists on two servers, because the two instances would read different data.
+     * Returns a format string that rejects an ISO change if the guest exists on two servers. After
+     * such a change, its two instances would read different data.
      */
     private static Optional<String> isoRejectionTemplate(Present state) {
         if (state instanceof Syncing syncing && syncing.purpose() == PairPurpose.MIGRATION) {

@@ -99,9 +99,8 @@ public final class VmLevels {
     }
 
     /**
-     * Returns a warning if a lockstep VM has only IPv6 addresses, because lockstep normally drops
-     * IPv6 packets. There is no warning if a NIC is set to {@link Ipv6#HELD}. That setting holds
-     * IPv6 packets until the next checkpoint instead (safety.md 23).
+     * Returns a warning if a lockstep VM has only IPv6 addresses. Lockstep drops IPv6 packets,
+     * unless {@link Ipv6#HELD} makes it hold them until the next checkpoint (safety.md 23).
      */
     public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM

@@ -124,8 +124,8 @@ final class VmMirror {
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(mirror.epoch())
                             && state.vm().pairingAttempts().failures() > 0 ->
-                    // Do not reset the failure count while the VM is supposed to leave its server.
-                    // The count also includes the failed attempts to migrate the VM away.
+                    // The count of failed pairings includes failed migrations, so do not reset it
+                    // while the VM still has to leave its server.
                     Optional.of(
                             EvacuationPolicy.shouldLeaveServer(
                                             state.vm(), state.replicaId().server(), context.view())

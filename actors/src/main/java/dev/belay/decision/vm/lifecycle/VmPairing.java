@@ -55,8 +55,9 @@ final class VmPairing {
     // --- Reserving memory on a second server ---
 
     /**
-     * Handles an input while the reservation is pending. {@link BorrowedDisks} handles a VM that is
-     * about to switch to its mirror's disks and migrate to the mirror's server.
+     * Handles an input while the memory reservation on the candidate server is pending. {@link
+     * BorrowedDisks} handles a VM that is about to switch to its mirror's disks and migrate to the
+     * mirror's server.
      */
     static Decision<VmEvent, VmAction> whenPairing(
             Pairing state, VmDecisionContext context, VmInput input) {
@@ -152,7 +153,7 @@ final class VmPairing {
 
     /**
      * Handles an input during a sync. Delegates to {@link BorrowedDisks} if the VM is running on
-     * its mirror's disks.
+     * the disks of its mirror (the disk lender).
      */
     static Decision<VmEvent, VmAction> whenSyncing(
             Syncing state, VmDecisionContext context, VmInput input) {
@@ -205,9 +206,8 @@ final class VmPairing {
                                             .formatted(CONFIRMATION_TIMEOUT.toSeconds()),
                                     false)
                             .build();
-            // A refusal can arrive even during the sync. The server may have accepted a reservation
-            // for a mirror, which needs no memory, and now refuse the memory for a lockstep
-            // secondary.
+            // A refusal can arrive even during the sync. A server that accepted a mirror, which
+            // needs no memory, may later refuse the memory for a lockstep secondary.
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.secondary().server())
                             && epoch.equals(state.secondary().epoch()) ->

@@ -34,7 +34,8 @@ import java.util.stream.Stream;
  * resends these actions periodically and after its own restart.
  *
  * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server. When a pair
- * of replicas splits, the winner continues without the loser ("goes solo").
+ * of replicas splits, one replica (the winner) "goes solo": it continues without the other (the
+ * loser).
  */
 public final class VmPendingActions {
     private VmPendingActions() {}
@@ -146,9 +147,8 @@ public final class VmPendingActions {
                         VmActions.reserve(
                                 s.secondary(),
                                 PairEligibility.secondServerMemoryMiB(s.spec(), s.purpose())));
-                // ISOs may change during a sync only if the sync is for a mirror. Such a sync
-                // copies only disks and does not involve the ISOs. Other syncs transfer the running
-                // guest with its current ISOs.
+                // A sync that sets up a mirror copies only the disks, so the ISOs may change
+                // meanwhile. Other syncs transfer the running guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
                     actions.addAll(isoActions(s.vm(), s.primary()));
                 }

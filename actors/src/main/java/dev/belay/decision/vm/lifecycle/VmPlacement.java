@@ -31,11 +31,10 @@ final class VmPlacement {
     }
 
     /**
-     * Takes the next step toward the desired state.
-     *
+     * Places the VM, or finishes stopping it.
      * @param priorRefusals servers that have refused and are skipped for now
-     * @param placeImmediately true to place the VM without waiting for its dependencies and without
-     *     leaving memory for higher-priority VMs
+     * @param placeImmediately true to neither wait for the VM's dependencies nor leave memory for
+     * higher-priority VMs
      */
     static VmDecisionBuilder advanceToDesiredState(
             VmDecisionBuilder builder,
@@ -184,7 +183,6 @@ final class VmPlacement {
         return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.consecutiveFailures())));
     }
 
-    /** Returns why the server cannot take the VM, or empty if it can. */
     private static Optional<PlacementRefusal> findRefusal(
             Vm vm,
             ClusterView view,

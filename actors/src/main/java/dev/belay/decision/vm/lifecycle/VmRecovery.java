@@ -92,8 +92,8 @@ public final class VmRecovery {
     }
 
     /**
-     * Adds the timings of the decision and of the server's steps to the failover report. The server
-     * reports only the duration of each step. To derive timestamps, this method assumes that the
+     * Records in the failover report how long the decision and each step on the replica's server
+     * took. The server reports only durations. To derive timestamps, this method assumes that the
      * steps ran in sequence and have just finished.
      */
     static VmDecisionBuilder recordTimings(
@@ -255,8 +255,8 @@ public final class VmRecovery {
     }
 
     /**
-     * After a backoff, restarts the VM on the same server, or on another if it failed there too
-     * often.
+     * Restarts the VM after a backoff. Tries another server if the VM has failed too often in a
+     * row.
      */
     static VmDecisionBuilder retryAfterBackOff(VmDecisionBuilder builder, BackingOff state) {
         var lastReplicaId = state.lastReplicaId();
@@ -281,9 +281,8 @@ public final class VmRecovery {
 
     /**
      * Restarts the VM on the same server, except in three cases. (1) The server is fenced, is
-     * suspected to be down, or has a new incarnation (generation number). (2) The server's disk
-     * copies are outdated. (3) The server is in maintenance or unhealthy, and a suitable other
-     * server has capacity.
+     * suspected to be down, or has a new incarnation (generation number). (2) Its disk copies are
+     * outdated. (3) It is in maintenance or unhealthy, and another suitable server has capacity.
      */
     private static VmDecisionBuilder restartInPlaceIfPossible(
             VmDecisionBuilder builder, ReplicaId lastReplicaId) {

@@ -30,8 +30,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Handles user requests for an existing VM, such as starting it, stopping it, or reverting its
- * disks to a snapshot.
+ * Handles user requests for an existing VM, such as start, stop or revert to a snapshot. A VM "goes
+ * solo" when one of its two replicas (the winner) continues without the other.
  */
 final class VmRequests {
     private VmRequests() {}

@@ -91,8 +91,8 @@ final class VmRunning {
                             EvacuationPolicy.maintenanceReason(state.replicaId()))
                     .build();
         }
-        // Once the VM no longer needs to leave its server, its record of failed migrations is
-        // obsolete. VmStabilized clears that record.
+        // VmStabilized clears the record of failed migrations, which is obsolete once the VM no
+        // longer needs to leave its server.
         return hasObsoleteMigrationFailures(state, context.view())
                 ? builder.addEvent(
                                 new VmEvent.VmStabilized(context.at(), state.replicaId().epoch()))
@@ -114,8 +114,8 @@ final class VmRunning {
                 && !EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
                 && state.vm().shouldRun()
                 && isRestartAllowedByMaintenance(state.replicaId(), view)
-                // Wait until both servers have reported their QEMU capabilities, because live
-                // migration may turn out to be possible.
+                // Wait until the current server and the target server have reported their QEMU
+                // capabilities, because live migration may turn out to be possible.
                 && view.server(state.replicaId().server()).flatMap(ServerView::qemu).isPresent()
                 && EvacuationPolicy.findRestartTarget(state.vm(), state.replicaId(), view)
                         .flatMap(ServerView::qemu)

@@ -33,7 +33,7 @@ import java.util.Optional;
  * <pre>
  *  Lockstep  --a replica is lost, fails or is no longer needed--> GoingSolo
  *  Lockstep  --both servers are lost----------------------------> FailingOver
- *  GoingSolo --SoloDone-----------------------------------------> Running
+ *  GoingSolo --the winner confirms that it runs alone-----------> Running
  *  GoingSolo --the winner's server is lost----------------------> FailingOver
  * </pre>
  *
@@ -41,6 +41,7 @@ import java.util.Optional;
  * loser's output never reaches clients, and only the winner's disks are up to date (safety.md 5,
  * 7). The winner need not wait for the loser to terminate: a primary that loses its secondary
  * blocks its output until instructed to continue, and a secondary's output is always blocked.
+ *
  */
 final class VmSolo {
     /** How long a handover waits for a checkpoint, which normally takes 100 ms or less. */
@@ -147,11 +148,10 @@ final class VmSolo {
     }
 
     /**
-     * Returns whether to ignore a report of a lost peer. A report is ignored if it comes from a
-     * secondary whose own disk has failed, so that the healthy primary wins. The primary will send
-     * its own report, because the secondary's write errors break the lockstep connection. If the
-     * primary is in fact down, its server soon becomes unreachable, and the secondary's next report
-     * is accepted.
+     * Returns true if the reporter is a secondary whose own disk has failed, so that the healthy
+     * primary wins. The primary will send its own report, because the secondary's write errors
+     * break the lockstep connection. If the primary is in fact down, its server soon becomes
+     * unreachable, and the secondary's next report is accepted.
      *
      * <p>A primary's report is never ignored, because the primary's output may be blocked until a
      * winner is chosen.
@@ -420,7 +420,8 @@ final class VmSolo {
 
     /**
      * Adds a {@code LoserEnded} event to the decision if the input proves that a loser has
-     * terminated.
+     * terminated. Before it terminated, the loser may have extended its peer's watchdog deadline.
+     * In {@code FailingOver}, the event is therefore deferred until that extension has expired.
      */
     static Decision<VmEvent, VmAction> recordTerminatedLosers(
             Present oldState,
@@ -486,11 +487,8 @@ final class VmSolo {
     /**
      * Returns whether a loser counts as terminated. Once the winner has confirmed that it runs
      * alone, the loss of the loser's server is sufficient, because the loser's output is blocked
-     * permanently.
-     *
-     * <p>Before that confirmation, the loss of the server is not sufficient. The loser might still
-     * be alive and extending the winner's watchdog deadline. That would keep the winner running
-     * after the winner's lease has expired.
+     * permanently. Until then, the loser might be alive and extending the winner's watchdog
+     * deadline, which would keep the winner running after its lease has expired.
      */
     private static boolean isLoserTerminated(Present state, VmInput input, ReplicaId replicaId) {
         return switch (state) {
@@ -502,7 +500,6 @@ final class VmSolo {
         };
     }
 
-    /** Returns the reason if the input reports a failure of the given replica. */
     static Optional<String> failureReason(VmInput input, ReplicaId replicaId) {
         return switch (input) {
             case VmInput.ReplicaGone(var terminated, var cause, var detail)

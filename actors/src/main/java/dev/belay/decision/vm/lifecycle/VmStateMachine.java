@@ -32,16 +32,22 @@ import java.util.stream.Stream;
 /**
  * The state machine of a VM, as a pure function from a state and an input to a decision. {@link
  * VmPairing}, {@link VmSolo} and {@link VmMirror} handle the states that involve a second server.
+ * The main transitions between the other states are:
  *
  * <pre>
- *  Absent --Create--> Waiting --a server fits--> Placing --Reserved--> Starting --ReplicaStarted--> Running
- *     ^                ^  ^ ^                     |   (StartGranted, epoch + 1)                        |
- *     |                |  | +--ReservationRefused-+                                                    |
- *   Delete             |  |                                                                            |
- *     |                |  +------- FenceProved ------- FailingOver <----- ServerLost ------------------+
- *  Stopped <- Stopping-+                                                                               |
- *     |         ^                                    BackingOff <-- ReplicaGone (repeatedly) ----------+
- *     +--Start  +------------------- Stop, GuestPanicked, DiskFailed ----------------------------------+
+ *  Absent      --Create---------------------------> Waiting
+ *  Waiting     --a server is eligible-------------> Placing
+ *  Placing     --Reserved-------------------------> Starting (with the next epoch)
+ *  Placing     --ReservationRefused---------------> Placing (on another server) or Waiting
+ *  Starting    --ReplicaStarted-------------------> Running
+ *  Running     --ServerLost-----------------------> FailingOver
+ *  Running     --ReplicaGone (repeatedly)---------> BackingOff
+ *  Running     --Stop, GuestPanicked, DiskFailed--> Stopping
+ *  FailingOver --FenceProved----------------------> Waiting
+ *  BackingOff  --BackOffElapsed-------------------> Starting or Placing
+ *  Stopping    --ReplicaGone----------------------> Stopped, or Waiting for a restart
+ *  Stopped     --Start----------------------------> Waiting
+ *  Stopped     --Delete---------------------------> Absent
  * </pre>
  *
  * <p>A replica is the VM's process on one server, and a {@link ReplicaId} identifies it. Invariant:
@@ -53,9 +59,8 @@ public final class VmStateMachine {
     /**
      * Decides how the VM reacts to an input.
      *
-     * <p>The exit of a <em>loser</em> may be reported in any later state. A loser is the replica
-     * that is terminated when a pair splits, whether the pair served lockstep, mirroring or
-     * migration.
+     * <p>When a pair of replicas splits, one continues alone ("goes solo") and the other, the
+     * loser, is terminated. The loser's exit may be reported in any later state.
      */
     public static Decision<VmEvent, VmAction> decide(
             VmState state, VmDecisionContext context, VmInput input) {
@@ -147,8 +152,8 @@ public final class VmStateMachine {
     }
 
     /**
-     * Terminates a reported replica if it is obsolete. Each granted replica gets a higher epoch
-     * than the last.
+     * Terminates a reported replica if it is obsolete. Each replica that is permitted to start gets
+     * a higher epoch than the previous replica.
      */
     private static Decision<VmEvent, VmAction> onReplicaSeen(Present state, ReplicaId replicaId) {
         if (expectedReplicas(state).contains(replicaId)) {

@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 /** Chooses a VM's CPU flags so that the VM can run on all of its eligible servers. */
 public final class CommonCpuFlags {
     /**
-     * These flags add CPU state that changes between checkpoints. They have not been tested with
-     * Windows in lockstep.
+     * These flags add CPU state that changes between lockstep checkpoints. They have not been
+     * tested with Windows in lockstep.
      */
     private static final List<String> FLAGS_EXCLUDED_IN_LOCKSTEP = List.of("hv-synic", "hv-stimer");
 
@@ -23,9 +23,9 @@ public final class CommonCpuFlags {
     private final boolean haveAllServersReported;
 
     /**
-     * Creates the chooser for a VM.
-     *
-     * @param serverReports each eligible server's report, or empty if it has not reported
+     * Creates an instance for one VM.
+     * @param serverReports the QEMU and CPU details of each eligible server; an entry is empty if
+     * that server has not reported them
      */
     public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> serverReports) {
         this.spec = spec;
@@ -78,9 +78,9 @@ public final class CommonCpuFlags {
     }
 
     /**
-     * Returns the mitigation flags that all servers support. The result is empty if the VM uses the
-     * host CPU, which already includes them. It is also empty if the VM specifies no CPU model,
-     * because the server's CPU setting then takes precedence.
+     * Returns the Spectre mitigation flags that all servers support. Returns none for the CPU
+     * models "host" and "max", which already include them, and none if the VM specifies no model,
+     * because the server's CPU setting then applies.
      */
     private Stream<String> mitigations() {
         return CpuFlags.ALL.stream()

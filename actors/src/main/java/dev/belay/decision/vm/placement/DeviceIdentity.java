@@ -151,8 +151,7 @@ public final class DeviceIdentity {
 
     /**
      * Returns the boot order. The VM keeps its boot disk unless the request replaces that disk or
-     * selects another disk. A VM that boots a kernel directly ({@link VmSpec#kernelBoot}) has no boot
-     * disk.
+     * selects another disk. A VM that boots a kernel directly has no boot disk.
      */
     private static List<String> resolveBootOrder(VmSpec requested, VmSpec current) {
         var requestedOrder =

@@ -11,10 +11,9 @@ import dev.belay.model.PairPurpose;
 import java.util.Optional;
 
 /**
- * Resolves conflicts between a {@link DiskJob}, such as a backup, and a planned change that would
- * abort the job. A planned change is a migration, an evacuation, a level change, a resize or a
- * stop. A planned change waits for a running job. A new job is refused while a planned change is
- * pending.
+ * Keeps planned changes (a migration, evacuation, level change, resize or stop) from aborting a
+ * {@link DiskJob}, such as a backup. A change waits for running jobs, and new jobs are refused
+ * while a change is pending.
  *
  * <p>Failure handling never waits for a job. After a disk failure, a VM may run on the disks of
  * another server, its disk lender. Every change to such a VM counts as failure handling.
@@ -58,7 +57,6 @@ public final class DiskJobConflicts {
         return vm.jobs().stream().map(DiskJob::title).distinct().collect(joining(" and "));
     }
 
-    /** Returns why a new job must be refused, or empty if it may begin. */
     public static Optional<String> jobRejectionReason(VmState.Present state, ClusterView view) {
         return plannedChangeName(state, view)
                 .map(change ->

@@ -39,9 +39,9 @@ public final class EvacuationPolicy {
      * After this many failed migrations, a VM gets a disk mirror instead, or is restarted if the
      * operator allows it. If neither is possible, migration is retried indefinitely.
      *
-     * <p>Failed migrations and failed attempts to reach lockstep share one counter. A few failures
-     * can remain on that counter even after the VM reaches lockstep. This limit must be higher than
-     * that remainder, or such a VM could not attempt any migration.
+     * <p>The same failure counter includes failed attempts to reach lockstep, and can retain a few
+     * of them after the VM reaches lockstep. This limit must be higher than that remainder, or such
+     * a VM could never attempt a migration.
      */
     public static final int MAX_MIGRATION_ATTEMPTS = 5;
 

@@ -57,9 +57,8 @@ public final class FailoverCandidates {
     }
 
     /**
-     * Returns the spec to check. An adopted VM's spec is returned without the base images that the
-     * VM no longer needs. Otherwise, a server that has no copy of the disks would report those
-     * images as missing.
+     * Omits the base images that an adopted VM no longer needs. Otherwise, a server without a copy
+     * of the disks would report them as missing.
      */
     private static VmSpec specToCheck(Vm vm) {
         return vm.spec().adopted().isPresent()

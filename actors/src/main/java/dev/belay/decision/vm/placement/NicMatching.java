@@ -47,8 +47,8 @@ final class NicMatching {
                                 .slots()
                                 .getOrDefault(Slots.nic(requestedSpec, requestedIndex).key(), -1)
                         == Slots.nic(existingSpec, existingIndex).slotIn(existingSpec));
-        // First match the requested NICs that specify no MAC address. Any other unmatched NIC
-        // specifies a MAC address that the VM does not have, so it is more likely to be new.
+        // Match NICs without a MAC address first. A NIC with a MAC address that the VM does not
+        // have is more likely to be new.
         matching.matchByKeys(nic -> nic.mac().isEmpty());
         matching.matchByKeys(_ -> true);
         matching.matchRemaining(Integer::equals);

@@ -34,7 +34,6 @@ public final class PairEligibility {
 
     private PairEligibility() {}
 
-    /** Returns the memory that the second server has to reserve for the VM. */
     public static int secondServerMemoryMiB(VmSpec spec, PairPurpose purpose) {
         return switch (purpose) {
             case LOCKSTEP -> SECONDARY_MEMORY_FACTOR * spec.memoryMiB();
@@ -149,7 +148,10 @@ public final class PairEligibility {
                 && view.servers().size() == 2;
     }
 
-    /** Rules out every server except the requested migration target. Mirrors are exempt. */
+    /**
+     * If a migration to a specific server was requested, rules out every other server, except as a
+     * mirror.
+     */
     private static Optional<PlacementRefusal> wrongTargetRefusal(
             Vm vm, PairPurpose purpose, ServerView server) {
         return vm.migrationTarget()
@@ -306,7 +308,7 @@ public final class PairEligibility {
                                     source.name(),
                                     sourceQemu.accelerator()));
         }
-        // The guest detects CPU features only at boot. They must not change while the guest runs.
+        // The guest detects CPU features only at boot, so they must not change while it runs.
         var sourceCpu = CpuIdentity.parse(sourceQemu.cpu());
         var nativeTargetCpu = CpuIdentity.parse(targetQemu.cpu());
         var targetCpu =

@@ -134,7 +134,9 @@ public final class ResourceConflicts {
         }
     }
 
-    /** Different bridges count as separate networks, so a MAC address may appear on both. */
+    /**
+     * Each bridge counts as a separate network, so a MAC address may be reused on another bridge.
+     */
     private static boolean hasSameMacAndBridge(NicSpec nic, NicSpec other) {
         return nic.bridge().equals(other.bridge()) && nic.mac().equalsIgnoreCase(other.mac());
     }
@@ -172,7 +174,6 @@ public final class ResourceConflicts {
                         .equals(other.path().map(ResourceConflicts::normalizedSegments));
     }
 
-    /** Returns the segments of a path, with {@code .} and {@code ..} resolved. */
     private static List<String> normalizedSegments(String path) {
         var segments = new ArrayList<String>();
         for (var segment : path.split("/", -1)) {

@@ -22,9 +22,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Determines which servers can run a replica (a process) of a VM. For any other server, a {@link
- * PlacementRefusal} states the reason. All results are based on a {@link ClusterView}, which may be
- * slightly stale.
+ * Determines which servers can run a replica (a process) of a VM. A {@link PlacementRefusal} states
+ * why a server cannot. All results are based on a {@link ClusterView}, which may be slightly stale.
  */
 public final class ServerEligibility {
     private ServerEligibility() {}
@@ -45,8 +44,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * Returns the best server that could start the VM. As a last resort, this may be a server that
-     * is quarantined after repeated failures.
+     * Like {@link #bestServer}, but falls back to a server that is quarantined after repeated
+     * failures.
      */
     public static Optional<ServerName> bestServerIncludingQuarantined(
             Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
@@ -211,10 +210,7 @@ public final class ServerEligibility {
                 : Optional.empty();
     }
 
-    /**
-     * Returns the refusals that carry over to the next attempt. See {@link
-     * PlacementRefusal#reportedByServer}.
-     */
+    /** Returns the refusals that carry over to the next placement attempt. */
     public static List<PlacementRefusal> refusalsReportedByServers(
             List<PlacementRefusal> refusals) {
         return refusals.stream().filter(PlacementRefusal::reportedByServer).toList();
@@ -265,8 +261,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * Returns why the VM could not restart on the server, even after its replicas have freed their
-     * memory. Returns empty if the VM is not meant to run.
+     * Returns why the VM could not restart on the server, even after the VM's current replicas have
+     * freed their memory. Returns empty if the VM is not meant to run.
      */
     public static Optional<String> restartObstacle(VmState.Present state, ServerView server) {
         var spec = state.spec();

@@ -10,9 +10,9 @@ import java.util.Optional;
  * <p>For an ordinary VM, a server's {@code missingPrerequisites} has an entry only if there is a
  * problem.
  *
- * <p>A VM that was adopted from libvirt first needs a trial start. Its entry is absent while that
- * trial is pending. After a successful trial, the entry is an empty string or begins with {@link
- * #NOTICE_PREFIX}.
+ * <p>A VM that was adopted from libvirt must first pass a trial start on the server. The VM's entry
+ * is absent while that trial is pending. After a successful trial, the entry is an empty string or
+ * begins with {@link #NOTICE_PREFIX}.
  */
 public final class StartReadiness {
     /** Marks a report that does not prevent a start. */

@@ -45,8 +45,8 @@ public final class UnreachablePairs {
     }
 
     /**
-     * Returns whether the server holds the VM's disk mirror. A mirror is no reason to fence its
-     * server, because the VM can drop an unresponsive mirror without fencing.
+     * A mirror is no reason to fence its server, because the VM can drop an unresponsive mirror
+     * without fencing.
      */
     private static boolean hostsMirrorOf(ServerState.Server server, VmState vm) {
         return vm instanceof VmState.Present present

@@ -54,8 +54,8 @@ public final class VmPriority {
     }
 
     /**
-     * Limits a claim to the VM's original server. The VM cannot start elsewhere while automatic
-     * failover is disarmed.
+     * Limits a claim to one server. While automatic failover is turned off ("disarmed"), a VM can
+     * restart only on the server where it last ran.
      */
     private static MemoryClaim restrictTo(ServerName server, MemoryClaim claim) {
         var placement = claim.placement();
@@ -71,7 +71,8 @@ public final class VmPriority {
     private static Optional<MemoryClaim> claimForState(VmState state) {
         return switch (state) {
             case Waiting s -> claimExcluding(s, refusingServers(s.refusals()));
-            // The candidate server may refuse, so the VM keeps its claim on every eligible server.
+            // The server chosen for the VM may still refuse it, so the VM keeps its claim on every
+            // eligible server.
             case Placing s -> claimExcluding(s, refusingServers(s.refusals()));
             case FailingOver s -> claimExcluding(s, List.of(s.lostReplica().server()));
             // The VM will restart on another server once it has stopped, so it needs memory there.
@@ -142,9 +143,7 @@ public final class VmPriority {
                                 false));
     }
 
-    /**
-     * Returns how much of the server's memory other VMs are waiting for, regardless of priority.
-     */
+    /** Returns the memory that other VMs claim on the server, regardless of their priority. */
     static int claimedMiB(VmSpec spec, ServerView server, ClusterView view) {
         return view.memoryClaims().stream()
                 .filter(claim -> !claim.vm().equals(spec.name()))

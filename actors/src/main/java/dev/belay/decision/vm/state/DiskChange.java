@@ -79,7 +79,6 @@ public final class DiskChange {
                         .withNewAndOrphanedDisks(change.newDiskNames, change.orphanedDisks));
     }
 
-    /** Returns the reason why the disk change is not allowed, or empty if it is valid. */
     public static Optional<String> rejectionReason(Vm vm, VmSpec newSpec) {
         var change = new DiskChange(vm, newSpec);
         return change.rejectionReason.or(change::placementConflict);
@@ -97,8 +96,8 @@ public final class DiskChange {
     }
 
     /**
-     * Applies the requested rollback of the disks. The VM gives up all existing disk copies, so its
-     * next start creates new disks (safety.md 29).
+     * Applies the pending request to revert the VM's disks. The VM gives up all existing disk
+     * copies, so its next start creates new disks (safety.md 29).
      */
     static Vm revert(Vm vm) {
         var diskHistory =
@@ -136,9 +135,8 @@ public final class DiskChange {
     /**
      * Returns the names of the new disks that the guest cannot have written to.
      *
-     * <p>If all disks are new, only a start of the VM can mark a server as up to date. Such a mark
-     * means that the guest may have run, even if the start was never confirmed. The result is then
-     * empty.
+     * <p>If all disks are new, a server can be up to date only because a start was attempted. The
+     * guest may then have run, even if the start was never confirmed, so the result is empty.
      */
     private static List<String> findUnwrittenDisks(Vm vm) {
         var newDiskNames = vm.diskHistory().newDiskNames();
@@ -201,8 +199,8 @@ public final class DiskChange {
         var commonServers = new HashSet<>(detachedDisk.get().upToDateServers());
         upToDateServers.ifPresent(commonServers::retainAll);
         if (commonServers.isEmpty() && disk.isTpm()) {
-            // For any other disk, the change is rejected and the user must choose another disk
-            // name. The TPM disk cannot be renamed, so create a new one instead.
+            // The user cannot rename the TPM disk to avoid the rejection below, so create a new TPM
+            // disk.
             newDiskNames.add(disk.name());
             return;
         }

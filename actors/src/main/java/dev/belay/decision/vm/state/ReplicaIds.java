@@ -22,8 +22,9 @@ import dev.belay.model.ServerName;
 import java.util.Optional;
 
 /**
- * Finds a VM's replicas (its processes, one per server) in a {@link VmState}, and checks what an
- * input proves about them. A fencing proof is evidence that a failed server no longer runs any VMs.
+ * Finds a VM's replicas (its processes, one per server) in a {@link VmState}, and checks whether a
+ * {@link VmInput} shows that a replica has terminated or is lost. A fencing proof is evidence that
+ * a failed server no longer runs any VMs.
  */
 public final class ReplicaIds {
     private ReplicaIds() {}
@@ -91,10 +92,9 @@ public final class ReplicaIds {
     }
 
     /**
-     * Returns whether a replica may be running despite the proof. This is possible if the proof is
-     * only a lease expiry, and another replica of the VM is still terminating. That other replica
-     * could be a lockstep peer, which can keep the first replica running without a lease (safety.md
-     * 14).
+     * Returns whether a replica may be running despite the proof. A lease expiry is not enough
+     * while another replica of the VM is terminating, because lockstep peers can keep each other
+     * running without a lease (safety.md 14).
      */
     public static boolean mayRunDespiteProof(Vm vm, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE && !vm.terminatingReplicas().isEmpty();

@@ -91,9 +91,7 @@ public record Vm(
     /**
      * A request to roll the VM's disks back to an earlier state. It takes effect once the VM has
      * stopped.
-     *
-     * @param spec names the images from which the mirrored disks are recreated
-     * @param startAfterRevert whether the VM starts afterward
+     * @param spec the spec whose images are used to recreate the mirrored disks
      */
     public record Revert(VmSpec spec, @WireName("start") boolean startAfterRevert) {}
 
@@ -270,8 +268,8 @@ public record Vm(
     }
 
     /**
-     * Returns whether the disks are being enlarged. During that time, the VM drops its second disk
-     * copy and gets no replacement (safety.md 30).
+     * Returns whether the disks are being enlarged. The VM drops its second disk copy for the
+     * resize, and gets a new copy only afterward (safety.md 30).
      */
     public boolean isResizingDisks() {
         return intent.resizingDisks();
@@ -329,7 +327,8 @@ public record Vm(
     }
 
     /**
-     * Returns this VM as if it had the given level, for what-if checks. The result is never stored.
+     * Returns this VM as if it had the given level. Unlike {@link #withLevel}, this keeps the
+     * pairing attempts.
      */
     public Vm assumingLevel(ProtectionLevel level) {
         return withSpec(spec().withLevel(level));

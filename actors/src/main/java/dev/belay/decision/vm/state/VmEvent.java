@@ -262,8 +262,8 @@ public sealed interface VmEvent extends JournalEvent {
             implements VmEvent {}
 
     /**
-     * The replica terminated before its guest ran. Nothing was written, so every disk copy that was
-     * up to date still is.
+     * The replica terminated before its guest ran. Nothing was written, so no disk copy became
+     * outdated.
      */
     record StartFailed(
             Instant at,
@@ -289,7 +289,6 @@ public sealed interface VmEvent extends JournalEvent {
             @WireName("what") String description)
             implements VmEvent {}
 
-    /** The guest has recovered. */
     @WireName("TroubleEnded")
     record ProblemEnded(Instant at, @WireName("right") ReplicaId replicaId) implements VmEvent {}
 

@@ -69,7 +69,6 @@ public final class VmEventHandler {
         return withoutStaleDiskJobs(clearFinishedMigration(applyToExistingVm(present, event)));
     }
 
-    /** Removes the jobs whose replica is no longer in service. */
     private static VmState withoutStaleDiskJobs(VmState state) {
         return state instanceof Present present && !present.vm().jobs().isEmpty()
                 ? retainDiskJobs(present, job -> ReplicaIds.isInService(present, job.replica()))
@@ -275,13 +274,12 @@ public final class VmEventHandler {
     }
 
     /**
-     * Records that the guest may have written to its disks on the fenced server. This is necessary
-     * in two cases:
-     *
+     * If a failover requires fencing, records that the guest may have written to its disks on the
+     * lost server. This is necessary in two cases:
      * <ul>
-     *   <li>The server may have started the VM without confirming the start.
-     *   <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
-     *       releases, which did not store the location of local disks.
+     * <li>The server may have started the VM without confirming the start.
+     * <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
+     * releases, which did not store the location of local disks.
      * </ul>
      */
     private static Vm recordPossibleWrites(

@@ -75,8 +75,7 @@ public sealed interface VmState {
 
     /**
      * The VM is running, and a second server has been asked to reserve capacity for a replica.
-     *
-     * @param firstStage the stage at which the sync will begin
+     * @param firstStage the stage at which {@link Syncing} will begin
      */
     record Pairing(
             Vm vm,
@@ -89,7 +88,7 @@ public sealed interface VmState {
             refusals = List.copyOf(refusals);
         }
 
-        /** Begins the sync at the default stage for the VM's protection level. */
+        /** Uses the default first stage for the VM's protection level. */
         public Pairing(
                 Vm vm, ReplicaId replicaId, ServerName candidate, List<PlacementRefusal> refusals) {
             this(vm, replicaId, candidate, refusals, vm.firstSyncStage());

@@ -43,7 +43,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Tests the evacuation status of a VM in each state. The server being evacuated is alpha. */
+/**
+ * Tests the status of a VM in each state while alpha is evacuated. GoingSolo means that one member
+ * of a pair is dropping its peer.
+ */
 class VmEvacuationStatusTest {
     private static final ReplicaId PRIMARY_ON_BETA = replicaId(EPOCH_7, BETA, INCARNATION_1);
     private static final ReplicaId SECONDARY_ON_ALPHA = replicaId(EPOCH_8, ALPHA, INCARNATION_2);

@@ -43,9 +43,9 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests a VM on alpha whose local disk fails. The VM keeps running by borrowing the disk copy of
- * its mirror on beta, and then migrates to beta. In the migration's last state, {@code GoingSolo},
- * one replica (the winner) continues alone.
+ * Tests a VM on alpha whose local disk fails. The VM keeps running on the disks of its mirror on
+ * beta (the disk lender), and then migrates to beta. In the migration's last state, {@code
+ * GoingSolo}, one replica (the winner) continues alone.
  */
 class BorrowedDisksTest {
     private static final Running MIRRORED =
@@ -217,7 +217,7 @@ class BorrowedDisksTest {
         assertThat(VmStateMachine.vmOf(failingOver).upToDateServers()).containsExactly(BETA);
     }
 
-    /** Once its state has been transferred, the guest never resumes on the source. */
+    /** Once its memory has been sent, the guest never resumes on the source. */
     @Test
     void restartsWhenTransferredGuestCannotResumeOnTarget() {
         assertThat(stateAfter(borrowingDisksState(), GUEST_MEMORY_SENT))

@@ -128,9 +128,7 @@ class DiskJobsTest {
         }
     }
 
-    /**
-     * In the state {@code GoingSolo}, the surviving lockstep replica is switching to running alone.
-     */
+    /** In {@code GoingSolo}, the surviving lockstep replica prepares to run alone. */
     @Test
     void jobDoesNotDelayFailureHandling() {
         for (var failure :

@@ -94,7 +94,6 @@ class VmChangesTest {
         return ((Rejected<VmEvent, VmAction>) decision).message();
     }
 
-    /** Returns the VM after it has started on alpha and stopped again. */
     private static Vm afterRunOnAlpha(Vm vm) {
         var replicaId = replicaId(vm.epoch().next(), ALPHA, INCARNATION_2);
         var state =

@@ -136,9 +136,8 @@ class VmDampingTest {
         }
 
         /**
-         * A suspect server is unresponsive but not yet fenced. The VM waits for it instead of using
-         * the quarantined server, because the suspect server may recover soon and has failed less
-         * often.
+         * A suspect server is unresponsive but not yet fenced. It may recover soon, and has failed
+         * less often than the quarantined server.
          */
         @Test
         void waitsForSuspectServer() {

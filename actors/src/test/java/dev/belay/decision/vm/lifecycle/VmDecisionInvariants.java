@@ -109,8 +109,8 @@ public final class VmDecisionInvariants {
                             .as("no second disk copy may be created during a resize")
                             .isFalse();
                     assertThat(activeReplicaId).contains(primary);
-                    // A VM with a disk lender may pair only with that lender, which keeps its
-                    // epoch.
+                    // A VM with a disk lender may pair only with that lender. No new epoch is
+                    // granted in that case.
                     assertThat(diskLender(previousState).orElse(secondary)).isEqualTo(secondary);
                     assertThat(secondary.epoch())
                             .isEqualTo(

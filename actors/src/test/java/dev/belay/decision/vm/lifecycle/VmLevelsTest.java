@@ -30,9 +30,7 @@ import org.junit.jupiter.api.Test;
  * configurations.
  */
 class VmLevelsTest {
-    /**
-     * Returns a spec in which the numbers of CPUs, disks and NICs all equal {@code deviceCount}.
-     */
+    /** Returns a spec with {@code deviceCount} each of CPUs, disks and NICs. */
     private static VmSpec lockstepSpec(
             int deviceCount, DiskKind kind, ServerName... allowedServers) {
         var disk = new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0);

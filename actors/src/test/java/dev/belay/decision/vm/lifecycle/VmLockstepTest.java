@@ -187,8 +187,8 @@ class VmLockstepTest {
         }
 
         /**
-         * The whole exchange is repeated: the primary reports completion again, which triggers
-         * another request to the secondary.
+         * The pending actions are resent, so the primary reports its completed sync again. That
+         * report triggers another request for the secondary's confirmation.
          */
         @Test
         void asksSecondaryAgainWhenConfirmationIsLost() {
@@ -272,9 +272,9 @@ class VmLockstepTest {
         }
 
         /**
-         * After this notification, the two replicas can keep each other running without leases.
-         * Delaying it until the next periodic check would leave the VM without that protection in
-         * the meantime.
+         * Once notified, the two replicas can keep each other running without leases. If the
+         * notification waited for the next periodic check, the VM would lack that protection in the
+         * meantime.
          */
         @Test
         void notifiesBothReplicasAsSoonAsLockstepIsCommitted() {

@@ -80,8 +80,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests a VM that has a mirror (a synchronous copy of its disks) but no lockstep. The primary runs
- * the guest on alpha, and the mirror is on beta. The primary "goes solo" when it continues without
- * the mirror.
+ * the guest on alpha, and the mirror is on beta. A replica "goes solo" when it continues without
+ * its peer. It is then the "winner", and confirms with {@code SoloStarted}.
  */
 class VmMirrorTest {
     private static final Running UNMIRRORED = new Running(vmWithMirroredDisk(), ALPHA_REPLICA);
@@ -147,7 +147,6 @@ class VmMirrorTest {
                 context.view());
     }
 
-    /** Returns a copy of the view in which the server is unreachable but not fenced. */
     private static ServerView unreachableButNotFenced(ServerView server) {
         return new ServerView(
                 server.name(),
@@ -1033,7 +1032,6 @@ class VmMirrorTest {
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
-        /** The migration is retried right after the backoff. No mirror is created in between. */
         @Test
         void retriesFailedMigrationWithoutCreatingMirrorFirst() {
             var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
@@ -1103,9 +1101,7 @@ class VmMirrorTest {
                     .isNotInstanceOf(Pairing.class);
         }
 
-        /**
-         * Beta must be chosen for the restart even while the mirror on beta is still terminating.
-         */
+        /** The VM must restart on beta even while its mirror there is still terminating. */
         @Test
         void restartsOnMirrorServerWhenMigrationIsImpossible() {
             var context =

@@ -55,10 +55,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests which server a VM starts on, and when placement is retried if no server is eligible. */
 class VmPlacementTest {
-    /**
-     * An empty server list. A {@link Placement} lists the allowed, preferred and avoided servers,
-     * in that order.
-     */
+    /** A {@link Placement} takes three lists: the allowed, preferred and avoided servers. */
     private static final List<ServerName> NO_SERVERS = List.of();
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
@@ -192,7 +189,7 @@ class VmPlacementTest {
                 .contains("beta: not responding, and fencing is suspended");
     }
 
-    /** Without the wait, two full servers would be asked in a busy loop. */
+    /** If the VM retried immediately, it would ask the two full servers in a busy loop. */
     @Test
     void waitsAfterAllServersHaveRefused() {
         var placing =

@@ -48,7 +48,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests when and where a failed VM restarts, and the contents of its failover report. */
+/**
+ * Tests when and where a failed VM restarts, and its failover report. The cause LEASE means lease
+ * expiry.
+ */
 class VmRecoveryTest {
     private static final ReplicaId NEXT_REPLICA_ID = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
     private static final VmAction SCHEDULE_FAILURE_COUNT_RESET =
@@ -339,8 +342,8 @@ class VmRecoveryTest {
         }
 
         /**
-         * The stop request is deferred while the VM leaves lockstep (state {@code GoingSolo}). QEMU
-         * crashes during that time.
+         * QEMU crashes while a stop request is waiting for the VM to leave lockstep ({@code
+         * GoingSolo}).
          */
         @Test
         void skipsFailoverAfterCrashIfStopWasRequested() {

@@ -299,10 +299,7 @@ class VmStateMachineTest {
                     .isInstanceOf(Ignored.class);
         }
 
-        /**
-         * The reservation must be renewed, because a delayed {@code Release} message could remove
-         * it.
-         */
+        /** A delayed {@code Release} message could remove the reservation. */
         @Test
         void keepsRenewingMemoryReservation() {
             assertThat(VmPendingActions.pendingActions(RUNNING))

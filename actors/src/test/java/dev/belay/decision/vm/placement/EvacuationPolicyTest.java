@@ -338,9 +338,8 @@ class EvacuationPolicyTest {
         }
 
         /**
-         * Losing a new secondary quickly counts as a failed pairing, which is retried. Here no
-         * server is available for the retry. Without a secondary, the VM cannot switch over to
-         * another server.
+         * A secondary that is lost soon after pairing counts as a failed pairing. If no server is
+         * available for the retry, the VM has no secondary to switch over to.
          */
         @Test
         void reportsBlockedWhenNewSecondaryIsLost() {
@@ -395,8 +394,8 @@ class EvacuationPolicyTest {
         }
 
         /**
-         * The reason why a server refused a VM is stored as text. An earlier release may have
-         * stored that text, so its wording for maintenance must be recognized too.
+         * Refusal reasons are stored as text, so an earlier release's wording for maintenance must
+         * be recognized too.
          */
         @Test
         void listsVmAsUnprotectedOnlyWhenMaintenanceIsTheCause() {

@@ -26,7 +26,7 @@ import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests whether all VMs of a failed server would fit on the remaining servers. */
+/** Tests the check that all VMs of a failed server would fit on the remaining servers. */
 class FailoverCapacityTest {
     private static final Present DB = runningOnAlpha("db", 2048, 10);
     private static final Present WEB = runningOnAlpha("web", 1024, 0);

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
  * Tests when the Raft leader transfers leadership, and to which voter. Alpha is the leader, and
  * gamma is the witness.
  *
- * <p>A voter's failure cost rates the impact on VMs if that voter fails as the leader. The cost is
- * 2 if the voter runs a lockstep primary, and 1 if it runs a secondary.
+ * <p>A voter's failure cost rates the impact on VMs if that voter fails while it is the leader: 2
+ * if it runs a lockstep primary, and 1 if it runs a secondary.
  */
 class LeaderTransferPolicyTest {
     private static final Voter WITNESS = new Voter(GAMMA, true, true, 0);

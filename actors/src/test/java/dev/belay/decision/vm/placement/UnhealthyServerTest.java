@@ -226,8 +226,8 @@ class UnhealthyServerTest {
     }
 
     /**
-     * The VM runs on its mirror's disks during this migration. An ordinary migration would drop the
-     * mirror first, leaving the only up-to-date copy on the failing drive.
+     * During this migration, the VM runs on the disks of its mirror, the disk lender. An ordinary
+     * migration would drop the mirror first, leaving the only up-to-date copy on the failing drive.
      */
     @Test
     void migratesToMirrorServerBeforeLocalDriveFails() {
@@ -275,8 +275,8 @@ class UnhealthyServerTest {
     }
 
     /**
-     * The disk failure broke the lockstep pair. Each replica then requests permission to continue
-     * alone, but only the primary has a working disk.
+     * A disk failure on the secondary's server breaks the lockstep pair. Each replica then requests
+     * permission to continue alone, but only the primary has a working disk.
      */
     @Test
     void secondaryWithFailedDiskLosesToHealthyPrimary() {

@@ -224,9 +224,8 @@ class UnreachablePairsTest {
     }
 
     /**
-     * Fencing is deferred for a server that hosts only unreachable pairs. Another VM's mirror on
-     * that server makes no difference. A mirror runs no guest, so no failover has to wait for the
-     * mirror to stop.
+     * Fencing is deferred for a server that hosts only unreachable pairs, even if it also hosts
+     * another VM's mirror. A mirror runs no guest, so no failover waits for it to stop.
      */
     @Test
     void mirrorOnServerDoesNotJustifyFencing() {

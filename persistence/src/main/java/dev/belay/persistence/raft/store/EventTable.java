@@ -12,9 +12,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores the journal's events, indexed by entity and by offset in the history. The history lists
- * the events of all entities in one global order. An event's row starts with its offset, or with 0
- * if the event is left out of the history.
+ * Stores the journal's events, indexed by entity and by offset in the history. The history (table
+ * {@code ORDER}) lists the events of all entities in one global order. An event's row starts with
+ * its offset, or with 0 if the event is left out of the history.
  */
 final class EventTable {
     private static final String NEWEST_OFFSET_KEY = "newest-offset";
@@ -53,10 +53,6 @@ final class EventTable {
         return store.counter(NEWEST_OFFSET_KEY);
     }
 
-    /**
-     * Returns the error reply for an invalid or conflicting append, or empty if the append is
-     * acceptable.
-     */
     Optional<JournalReply> findRejection(Command.Append append) {
         var id = append.persistenceId();
         if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {

@@ -22,8 +22,8 @@ public final class JournalLogic {
 
     /**
      * Creates the logic for a store.
-     *
-     * @param configuredVoters the voter names to use until {@link #setVoters} records a membership
+     * @param configuredVoters the voter names to use until {@link #setVoters} has stored a list of
+     * voters
      */
     public JournalLogic(JournalStore store, Collection<String> configuredVoters) {
         events = new EventTable(store);

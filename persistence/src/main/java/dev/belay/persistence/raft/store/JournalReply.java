@@ -7,7 +7,7 @@ import java.util.List;
 
 /**
  * The Raft state machine's reply to a journal command or query. The text of a command's reply must
- * not change between releases. These replies are stored in the replicated state, which must be
+ * not change between releases, because it is stored in the replicated state, which must be
  * identical on all voters.
  */
 public sealed interface JournalReply {

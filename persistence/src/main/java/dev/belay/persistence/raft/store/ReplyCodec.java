@@ -11,7 +11,8 @@ import java.util.List;
 
 /**
  * Encodes the journal's replies for transfer between nodes. Replies to commands are also stored in
- * this format, so that a retried command gets the same reply.
+ * this format, so that a retried command gets the same reply. Founding means forming a new Pekko
+ * cluster, and a guard is a command's precondition.
  */
 public final class ReplyCodec {
     private static final int DONE = 1;
@@ -36,8 +37,8 @@ public final class ReplyCodec {
     private static final int VERSIONED_STATUS = 15;
 
     /**
-     * A verdict's wire code is its index in this list, and does not depend on the order of the
-     * enum's constants. DOUBTED means that the server is suspected of having failed.
+     * A verdict's wire code is its index in this list. DOUBTED means that the server may have
+     * failed.
      */
     private static final List<Verdict> LEASE_VERDICTS =
             List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.DOUBTED);

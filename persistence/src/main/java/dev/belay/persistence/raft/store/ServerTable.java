@@ -17,13 +17,12 @@ import java.util.Optional;
 
 /**
  * Records the status of each server's incarnations. An incarnation is a generation number that
- * increases after a reboot or fencing. An incarnation can be admitted (allowed to run VMs), suspect
- * (not responding; "doubted" in replies) or fenced (permanently excluded).
+ * increases after a reboot or fencing. It can be admitted (allowed to run VMs), suspect (not
+ * responding; "doubted" in replies) or fenced (permanently excluded).
  *
- * <p>The status determines whether a server's lease is renewed (safety.md 8). Events carry
- * preconditions ({@link JournalGuard}) that check and update the status (safety.md 3). The {@code
- * Grants} precondition applies to an event that assigns a VM to the server. The {@code Trusts}
- * precondition clears the suspect status.
+ * <p>The status determines whether a server's lease is renewed (safety.md 8). Events carry guards,
+ * which check and update the status (safety.md 3). {@code Grants} guards an event that assigns a VM
+ * to the server. {@code Trusts} clears the suspect status.
  */
 final class ServerTable {
     private final JournalStore store;

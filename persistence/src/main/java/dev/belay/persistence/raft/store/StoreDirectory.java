@@ -13,12 +13,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Opens a voter's {@link JournalStore} and decides whether the existing file can be trusted. An
- * untrusted store is rebuilt from the latest snapshot, and later entries are replayed from the Raft
- * log.
+ * untrusted store is rebuilt from the latest snapshot and the Raft log.
  *
  * <p>A store that was open during a machine crash is never trusted. The store is not synced on
- * every write, so such a crash may lose any part of the file. MVStore does not always detect that
- * loss. A crash of only the process loses nothing.
+ * every write, so such a crash may lose any part of the file, and MVStore does not always detect
+ * that. A process crash loses nothing.
  */
 public final class StoreDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
@@ -39,7 +38,10 @@ public final class StoreDirectory {
         openMarker = directory.resolve("opened-at-boot");
     }
 
-    /** Opens a store that is at least as recent as the snapshot. */
+    /**
+     * Opens the store. If it is older than the given Raft snapshot, it is first rebuilt from that
+     * snapshot.
+     */
     public JournalStore open(Optional<SingleFileSnapshotInfo> snapshot) throws IOException {
         Files.createDirectories(directory);
         if (Files.exists(openMarker) && !Files.readString(openMarker).equals(bootId())) {

@@ -21,12 +21,13 @@ enum Table {
     /** persistence id, NUL, sequence number → timestamp, snapshot. */
     SNAPSHOTS("snapshots"),
     /**
-     * server → latest admitted, latest fenced and any suspect incarnation, see {@link ServerTable}.
+     * server → latest admitted incarnation, latest fenced incarnation, suspect incarnation (if
+     * any). See {@link ServerTable}.
      */
     SERVERS("servers"),
     /**
-     * node → state of its latest process, used to form the Pekko cluster, see {@link
-     * FormationTable}.
+     * node → phase of the node's latest process. {@link FormationTable} uses it to decide which
+     * node may found the Pekko cluster.
      */
     FORMATION("formation"),
     /** voter → registration, see {@link VoterTable}. */

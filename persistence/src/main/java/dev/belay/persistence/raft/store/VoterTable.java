@@ -24,9 +24,7 @@ public final class VoterTable {
 
     /**
      * A voter's row in this table.
-     *
-     * @param revision increases with every change, so that the newer of two versions of the row can
-     *     be identified
+     * @param revision increases with every change, and thus orders versions of the row
      */
     public record Registration(Participation participation, long revision) {
         public static final Registration UNREGISTERED = new Registration(Participation.NONE, 0);
@@ -61,7 +59,7 @@ public final class VoterTable {
         store.map(Table.VOTERS).put(CURRENT_VOTERS_KEY, out.toBytes());
     }
 
-    /** Returns the current Raft voters, or empty if the configuration file fixes them. */
+    /** Returns the current Raft voters, or empty if they are statically configured. */
     Optional<List<String>> voters() {
         return Optional.ofNullable(store.map(Table.VOTERS).get(CURRENT_VOTERS_KEY))
                 .map(WireReader::new)

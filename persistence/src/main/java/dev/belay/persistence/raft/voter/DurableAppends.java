@@ -28,7 +28,6 @@ import org.jspecify.annotations.Nullable;
 final class DurableAppends {
     private static final Duration FLUSH_POLL_INTERVAL = Duration.ofMillis(1);
 
-    /** The durable state of the local voter. */
     interface Voter {
         /** Returns the index of the last entry on disk. */
         long flushedIndex();
@@ -100,7 +99,6 @@ final class DurableAppends {
         return durableReply;
     }
 
-    /** An action that must not run while an append is being added to the log. */
     interface ExclusiveAction {
         @Nullable Object run() throws Throwable;
     }

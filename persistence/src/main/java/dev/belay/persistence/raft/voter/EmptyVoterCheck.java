@@ -43,7 +43,6 @@ public final class EmptyVoterCheck {
 
     /** Describes how much of its log a peer has applied. */
     enum Completeness {
-        /** The peer's log is empty. */
         NOTHING_STORED,
         /** The peer has applied at least the entries that it had when it was first queried. */
         WHOLE,
@@ -62,10 +61,10 @@ public final class EmptyVoterCheck {
     private final Map<RaftPeerId, PeerReport> reports = new ConcurrentHashMap<>();
 
     /**
-     * The log index that each peer must apply before its report is complete. This is the lowest
-     * end-of-log index that the peer has reported. Later entries do not matter, because this voter
-     * has acknowledged nothing since it started. The peer's current end of log is not used, because
-     * in a busy cluster the applied index never reaches it.
+     * For each peer, the log index that it must have applied for its report to be complete. This is
+     * the lowest end-of-log index that the peer has reported. Later entries do not matter, because
+     * this voter has acknowledged nothing since it started. Waiting for the peer's current end of
+     * log would not work, because in a busy cluster the applied index never catches up with it.
      */
     private final Map<RaftPeerId, Long> requiredAppliedIndexes = new ConcurrentHashMap<>();
 
@@ -103,9 +102,7 @@ public final class EmptyVoterCheck {
 
     /**
      * Returns the voter's previous participation, or empty if the reports are inconclusive.
-     *
      * @param reports at most one report per peer
-     * @param timedOut whether the timeout for missing reports has expired
      */
     static Optional<Participation> decide(
             int voterCount, Collection<PeerReport> reports, boolean timedOut) {

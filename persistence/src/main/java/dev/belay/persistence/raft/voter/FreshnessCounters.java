@@ -11,7 +11,7 @@ import java.util.TreeMap;
 
 /**
  * Persists each Raft voter's freshness counter, which grows while the voter runs and is used to
- * detect a rollback of its data.
+ * detect a rollback of its data. Error messages call it the "rollback counter".
  *
  * <p>Each voter periodically increments its own counter, stores it, and then reports it to its
  * peers. Each peer stores a copy. If a copy is higher than the voter's own value, the voter's data
@@ -33,7 +33,7 @@ public final class FreshnessCounters {
         return load().getOrDefault(voter, 0L);
     }
 
-    /** Durably records a voter's counter, unless the recorded value is already as high. */
+    /** Durably records a voter's counter if it exceeds the recorded value. */
     synchronized void advanceTo(String voter, long counter) throws IOException {
         if (counter <= get(voter)) {
             return;

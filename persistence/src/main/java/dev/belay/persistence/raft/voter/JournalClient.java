@@ -31,10 +31,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends journal requests to the current Raft leader and completes them within a bounded time.
  *
- * <p>This class does not use the retry logic of Ratis. That logic waits for its full timeout when
- * the leader is unresponsive, and lets one stuck request block all later requests. This class
- * retries each request independently, and redirects all pending requests as soon as the local voter
- * sees a new leader. Retries are safe, because the state machine detects duplicates by request ID.
+ * <p>Ratis's own retry logic waits for its full timeout when the leader is unresponsive, and lets
+ * one stuck request block all later ones. This class instead retries each request independently,
+ * and redirects all pending requests as soon as this node's Raft server (the local voter) sees a
+ * new leader. Retries are safe, because the state machine detects duplicates by request ID.
  */
 public final class JournalClient implements AutoCloseable {
     private static final Duration MIN_RECONNECT_INTERVAL = Duration.ofMillis(200);
@@ -46,7 +46,7 @@ public final class JournalClient implements AutoCloseable {
 
     private volatile VoterConfiguration latestConfiguration;
 
-    /** The voters in the settings, plus those in the latest configuration. */
+    /** The voters in this node's settings, plus those in the latest Raft configuration. */
     private volatile List<RaftPeerId> votersToContact;
 
     private final JournalSettings settings;
@@ -188,10 +188,9 @@ public final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Returns the voter to try after a write was refused. If the local voter knows of a leader,
-     * that leader is chosen even if it has just refused. A newly elected leader refuses writes
-     * until it is ready. Cycling through the voters instead would waste a timeout on the previous,
-     * failed leader.
+     * Returns the voter to try after a write was refused. A leader known to the local voter is
+     * chosen even if it has just refused, because a new leader refuses writes until it is ready.
+     * Cycling through the voters would waste a timeout on the failed former leader.
      */
     RaftPeerId chooseTargetAfterRefusal(RaftPeerId refusingVoter) {
         var currentLeader = leaderUnlessStalled();

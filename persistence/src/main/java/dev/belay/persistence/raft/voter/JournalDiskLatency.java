@@ -32,7 +32,7 @@ public final class JournalDiskLatency {
         try {
             slowDiskWarning(directory, measureFsyncInDirectory(directory)).ifPresent(LOG::warn);
         } catch (IOException e) {
-            // No warning is needed, because opening the journal reports an unusable directory.
+            // If the directory is unusable, opening the journal will report that.
             LOG.debug("Cannot measure fsync latency in {}", directory, e);
         }
     }

@@ -30,12 +30,10 @@ public final class JournalDiskSpace {
         this.directory = directory;
     }
 
-    /** Returns a message if there is too little space to start a voter. */
     Optional<String> startupProblem() {
         return problemIfBelow(MIN_BYTES_TO_START);
     }
 
-    /** Returns a message if a running voter may soon run out of space. */
     Optional<String> lowSpaceProblem() {
         return problemIfBelow(LOW_SPACE_BYTES);
     }
@@ -55,7 +53,7 @@ public final class JournalDiskSpace {
         long freeBytes;
         try {
             if (Files.notExists(directory)) {
-                // Create the directory only if it is missing, because the attempt would block on a
+                // Create the directory only if it is missing, because this call would block on a
                 // stalled disk.
                 Files.createDirectories(directory);
             }

@@ -343,7 +343,10 @@ public final class JournalStateMachine extends BaseStateMachine {
         return handleRequest(request.getContent()).thenApply(reply -> toMessage(reply.toBytes()));
     }
 
-    /** Handles a request. The local client calls this method directly, bypassing Ratis. */
+    /**
+     * Handles a request. This node's own journal client calls this method directly, bypassing
+     * Ratis.
+     */
     CompletableFuture<VoterResponse> handleRequest(ByteString request) {
         try {
             return Objects.requireNonNull(requestHandler).handle(request);
@@ -357,7 +360,7 @@ public final class JournalStateMachine extends BaseStateMachine {
         return Objects.requireNonNull(requestHandler).changeVoters(from, to);
     }
 
-    /** Reads this voter's own copy, which may lag. */
+    /** Reads this voter's own copy of the journal, which may lag behind the leader's. */
     public JournalReply queryLocally(Query query) {
         return withReadLock(journalLogic -> journalLogic.query(query));
     }
@@ -368,8 +371,7 @@ public final class JournalStateMachine extends BaseStateMachine {
             requireOpenStore();
             return reader.apply(Objects.requireNonNull(logic));
         } catch (MVStoreException e) {
-            // Discarding the store needs the write lock, which this thread cannot take while it
-            // holds the read lock. Another thread does the discarding.
+            // A read lock cannot be upgraded, so another thread discards the store.
             onCorruption(e);
             throw e;
         } finally {

@@ -19,12 +19,12 @@ final class LeadershipTransfer {
     }
 
     /**
-     * Transfers leadership to the target. Ratis rejects all writes until the target has caught up
-     * and has been elected.
+     * Starts a transfer. Ratis rejects all writes until the target has caught up and has been
+     * elected.
      *
-     * <p>If the transfer fails, this voter steps down to force an election. The reason is a bug in
-     * Ratis 3.3.0: after a transfer that fails immediately, Ratis keeps rejecting writes until the
-     * next election.
+     * <p>If the transfer fails, this voter steps down to force an election. This works around a bug
+     * in Ratis 3.3.0, which keeps rejecting writes until the next election if a transfer fails
+     * immediately.
      */
     CompletableFuture<Void> transferTo(RaftPeerId target, Duration timeout) {
         return transfer(target, timeout)

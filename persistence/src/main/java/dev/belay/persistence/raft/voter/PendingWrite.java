@@ -9,8 +9,8 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Delivers one write to the Raft leader, retrying until the timeout. Attempts to several voters may
- * overlap. The first successful response is used, because all successful responses are identical.
+ * Delivers one write to the Raft leader, retrying until the timeout. The request may be in flight
+ * to several voters at once. All successful responses are identical, so the first is used.
  */
 final class PendingWrite {
     private static final Duration RETRY_DELAY = Duration.ofMillis(30);
@@ -139,7 +139,6 @@ final class PendingWrite {
         scheduleRetry(failedAttempt, client.chooseTargetOtherThan(failedVoter), failure, delay);
     }
 
-    /** Schedules an attempt to the given voter, unless a later attempt has already started. */
     private void scheduleRetry(
             int failedAttempt, RaftPeerId to, Throwable failure, Duration delay) {
         synchronized (this) {

@@ -129,10 +129,9 @@ public final class RatisConfig {
     }
 
     private static void configureLog(RaftProperties properties) {
-        // Keep this option off. With it on, Ratis 3.3.0 drops an incoming batch that starts at the
-        // same index as the batch being written, even if their entries differ. The voter would then
-        // acknowledge entries that it does not have. The option also makes one failed append fail
-        // all other appends.
+        // With this option on, Ratis 3.3.0 drops an incoming batch that starts at the same index as
+        // the batch being written, even if their entries differ. The voter would then acknowledge
+        // entries that it does not have. One failed append would also fail all others.
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
         RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf("8MB"));
         RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf("1MB"));
@@ -156,8 +155,8 @@ public final class RatisConfig {
 
     /**
      * Delays the first election of a voter that was removed from the group, so that the leader has
-     * time to add it again. If the voter has already been added and no other voter can win an
-     * election, the cluster has no leader during this delay.
+     * time to add it again. The drawback is that the cluster has no leader during this delay if the
+     * voter has already been added again and no other voter can win an election.
      */
     static void delayFirstElection(RaftProperties properties) {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(10_000));

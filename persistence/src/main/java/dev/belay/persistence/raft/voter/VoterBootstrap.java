@@ -199,8 +199,8 @@ public final class VoterBootstrap {
     }
 
     /**
-     * Starts the voter with an empty log. An empty log means data loss if the voter has
-     * participated in the journal before. Such a voter starts only if it has been readmitted.
+     * Starts this voter with an empty log. If the voter has been part of the Raft group before, it
+     * has lost its data, and starts only if it has been readmitted.
      */
     private void startWithEmptyLog(Participation participation) {
         if (participation == Participation.PARTICIPATED) {

@@ -20,12 +20,11 @@ public final class VoterChangePlanner {
     private VoterChangePlanner() {}
 
     /**
-     * Returns the voters after the next step, or empty if no step is needed or currently possible.
-     * For example, no step is possible while another change is in progress.
-     *
-     * @param desiredVoters the desired voters' addresses, by Raft ID
+     * Returns the voters after the next step, or empty if no step is needed or possible. No step is
+     * possible during another change, that is, while the configuration lists previous voters.
+     * @param desiredVoters addresses by Raft ID
      * @param isResponsive tests whether a voter is running and has a journal directory. Adding an
-     *     unresponsive voter could make Ratis wait forever.
+     * unresponsive voter could make Ratis wait forever.
      */
     public static Optional<Map<String, String>> nextVoters(
             VoterConfiguration configuration,
@@ -42,8 +41,8 @@ public final class VoterChangePlanner {
         var votersToAdd = new TreeMap<>(desiredVoters);
         votersToAdd.keySet().removeAll(currentVoters.keySet());
         if (!votersToAdd.isEmpty()) {
-            // A sole voter waits until all new voters are ready. Otherwise the group could be stuck
-            // at two voters, where the failure of either one loses the quorum.
+            // A sole voter waits until all new voters are responsive. Otherwise the group could be
+            // stuck at two voters, where the failure of either one loses the quorum.
             var responsiveIds = votersToAdd.keySet().stream().filter(isResponsive).toList();
             if (responsiveIds.isEmpty()
                     || (currentVoters.size() == 1 && responsiveIds.size() < votersToAdd.size())) {

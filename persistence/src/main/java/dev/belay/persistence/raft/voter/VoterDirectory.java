@@ -149,7 +149,6 @@ final class VoterDirectory {
         }
     }
 
-    /** Deletes the marker written by {@link #markRemoved}, and returns whether it existed. */
     boolean consumeRemovedMarker() throws IOException {
         return Files.deleteIfExists(removedMarker());
     }

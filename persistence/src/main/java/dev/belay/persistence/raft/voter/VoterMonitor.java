@@ -44,8 +44,8 @@ final class VoterMonitor {
     private volatile boolean diskStalled;
 
     /**
-     * The commit index at the poll before the latest one. A follower whose log has reached this
-     * index counts as caught up.
+     * The commit index at the previous poll. A follower whose log has reached it counts as caught
+     * up.
      */
     private volatile long previousCommitIndex;
 
@@ -118,8 +118,9 @@ final class VoterMonitor {
     }
 
     /**
-     * Returns the voting followers that responded recently and have the entry on disk. The result
-     * is empty unless this voter is the leader and has committed its first entry.
+     * Returns the voting followers that responded recently and have stored the log entry at {@code
+     * index}. The result is empty unless this voter is the leader and has committed its first
+     * entry.
      */
     private Set<String> followersWithEntry(long index) {
         try {

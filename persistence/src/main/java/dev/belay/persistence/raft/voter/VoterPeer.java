@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * This node's Raft server, with its log, elections and state machine. The voter must not vote if it
- * has lost entries that it acknowledged. A voter that is readmitted after such a loss, or that
- * joins an existing cluster, <em>resyncs</em>: it starts with an empty log and waits for the leader
- * to add it.
+ * has lost entries that it acknowledged, for example because its disk was <em>rolled back</em> to
+ * an earlier state. A voter that is readmitted after such a loss, or that joins an existing
+ * cluster, <em>resyncs</em>: it starts with an empty log and waits for the leader to add it.
  */
 public final class VoterPeer implements AutoCloseable {
     private final JournalSettings settings;
@@ -180,11 +180,6 @@ public final class VoterPeer implements AutoCloseable {
                 : RatisConfig.group(settings);
     }
 
-    /**
-     * Joins the group with an empty log.
-     *
-     * @param resync whether the voter must wait for the leader to add it
-     */
     void joinWithEmptyLog(boolean resync) throws IOException {
         if (resync) {
             // Write the marker before creating the log. A voter that restarted with a log but no
@@ -268,8 +263,8 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Restores normal election and startup behavior, once the leader has this voter in its
-     * configuration.
+     * Cancels any delay of the first election, and marks the resync as complete. Call this once the
+     * leader has this voter in its configuration.
      */
     void onMembershipConfirmed() throws IOException {
         var properties = delayedElectionProperties;

@@ -29,10 +29,7 @@ final class VoterReconnector {
     private final RaftServer server;
     private final Set<RaftPeerId> reconnectingVoters = ConcurrentHashMap.newKeySet();
 
-    /**
-     * Empty until the first poll. Otherwise the time before the local voter started would count as
-     * time without a leader.
-     */
+    /** Empty until the first poll, so that startup does not count as time without a leader. */
     private Optional<TimeMark> leaderLastSeen = Optional.empty();
 
     VoterReconnector(RaftServer server) {
@@ -68,8 +65,8 @@ final class VoterReconnector {
 
     /**
      * Makes Ratis reconnect to a voter by reporting a connection error. Closing the old connection
-     * takes seconds, and Ratis keeps using it meanwhile. The wait before the next reconnect starts
-     * after the close, so that the new connection gets the full timeout.
+     * takes seconds, and Ratis keeps using it meanwhile. The delay before the next reconnect starts
+     * only after the close, so that the new connection gets the full timeout to respond.
      */
     private void reconnect(RaftPeerId voter) {
         if (reconnectingVoters.add(voter)) {

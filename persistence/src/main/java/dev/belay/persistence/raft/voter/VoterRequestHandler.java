@@ -114,7 +114,7 @@ public final class VoterRequestHandler {
         return encodeRequest(CONFIGURATION, new byte[0]);
     }
 
-    /** Encodes a configuration request to which only the voter with the given ID responds. */
+    /** Encodes a request for the Raft configuration to which only the given voter may respond. */
     static byte[] encodeConfigurationQuery(String voter) {
         return encodeRequest(CONFIGURATION, voter.getBytes(StandardCharsets.UTF_8));
     }
@@ -217,7 +217,10 @@ public final class VoterRequestHandler {
                 info.getCurrentTerm(), leaderTerm, leader == null ? "" : leader.toString(), queryResult);
     }
 
-    /** Returns the term in which this voter is a ready leader, or 0 if it is not. */
+    /**
+     * Returns the term in which this voter became leader, or 0 unless it is the leader and ready to
+     * serve.
+     */
     private long leaderTerm() {
         var info = division().getInfo();
         var role = info.getRoleInfoProto();

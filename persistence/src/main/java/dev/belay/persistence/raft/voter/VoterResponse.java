@@ -35,7 +35,7 @@ public sealed interface VoterResponse {
     /** The write failed permanently. */
     record Failed(String reason) implements VoterResponse {}
 
-    /** The result of a query against the voter's local copy, which may lag. */
+    /** The result of a query against the voter's local state, which may lag behind the leader's. */
     record LocalRead(byte[] reply) implements VoterResponse {}
 
     /**

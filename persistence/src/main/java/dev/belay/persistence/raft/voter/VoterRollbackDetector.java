@@ -11,18 +11,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that this Raft voter's directory was rolled back, for example by restoring a backup or a
- * machine snapshot. The log then looks intact but lacks entries that the voter has acknowledged.
- * Those entries would be lost if the voter helped to elect a leader that also lacks them.
+ * Detects that this Raft voter's directory was rolled back, for example to a backup or a machine
+ * snapshot. The log then looks intact but lacks entries that the voter has acknowledged. Those
+ * entries would be lost if the voter helped to elect a leader that also lacks them.
  *
- * <p>Each voter periodically increments its rollback counter,
- * and the other voters record the new value ({@link FreshnessCounters}). After a rollback, the
- * voter's counter is lower than the recorded value. A member that restarts with an existing log
- * takes part in Raft only after it has compared its counter with the records of a majority. The
- * voter itself counts toward that majority. Raft cannot make progress without a majority anyway.
+ * <p>Each voter periodically increments its freshness counter ("rollback counter" in messages), and
+ * the other voters record the value. After a rollback, the counter is lower than the recorded
+ * values. A voter that restarts with an existing log joins Raft only after it has checked its
+ * counter with a majority, itself included. This wait is acceptable because Raft needs a majority
+ * anyway.
  *
- * <p>A short rollback can go undetected. That happens if no responding voter has recorded a higher
- * value than the restored counter.
+ * <p>A short rollback goes undetected if no responding voter has recorded a higher value than the
+ * restored counter.
  */
 final class VoterRollbackDetector {
     private static final Logger LOG = LoggerFactory.getLogger(VoterRollbackDetector.class);

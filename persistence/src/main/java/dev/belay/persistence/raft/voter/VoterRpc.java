@@ -58,7 +58,6 @@ final class VoterRpc implements RpcType {
                     "startLeaderElection",
                     "readIndexAsync");
 
-    /** Returns the parameters that a Raft server needs to use this transport. */
     static Parameters parameters(VotingPermit permit) {
         var parameters = new Parameters();
         parameters.put(PERMIT_KEY, permit, VotingPermit.class);
@@ -127,8 +126,8 @@ final class VoterRpc implements RpcType {
             }
 
             /**
-             * Returns the unwrapped services. The inherited method casts to {@code
-             * GrpcServicesImpl}, which would fail for the proxy.
+             * Returns the gRPC services without the proxy that checks the voting permit. The
+             * inherited method casts to {@code GrpcServicesImpl}, which would fail for that proxy.
              */
             @Override
             public GrpcServicesImpl getServerRpc() {

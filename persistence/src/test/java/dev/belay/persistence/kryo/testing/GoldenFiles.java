@@ -29,9 +29,6 @@ public final class GoldenFiles {
      * Checks that each persisted manifest has a sample and a file, that each file deserializes to
      * its sample, and that no file is unused. For a legacy manifest, the sample is the expected
      * result of converting to the current type.
-     *
-     * @param directory the directory of the golden files, such as {@code src/test/resources/golden}
-     * @throws AssertionError if any check fails; the message lists all problems
      */
     public static void check(
             Collection<? extends KryoTypes> types, Path directory, Map<String, ?> samples) {

@@ -78,7 +78,10 @@ class JournalLogicTest {
                 .sequenceNr();
     }
 
-    /** Reads the history, which is the combined event stream of the entities. */
+    /**
+     * Reads the history, a single stream that combines the events of many event-sourced actors
+     * (entities).
+     */
     private List<HistoryEntry> history(long from, int maxEvents, int maxBytes) {
         return ((JournalReply.History) logic.query(new Query.History(from, maxEvents, maxBytes)))
                 .entries();
@@ -332,8 +335,8 @@ class JournalLogicTest {
     }
 
     /**
-     * Tests when a node gets permission to create a new Pekko cluster. A run ID identifies one
-     * start of a node's process.
+     * Tests when a node may found (create) a Pekko cluster. A run ID identifies one boot of a
+     * node's process.
      */
     @Nested
     class FoundingPermission {

@@ -193,7 +193,7 @@ class AcknowledgedEntriesTest {
         assertThat(raftLog.getTermIndex(0).getTerm()).isEqualTo(2);
     }
 
-    /** Leader "b" shares entry 0 with "c", but has committed a different entry 1. */
+    /** Entry 0 is the same on "b" and "c", but leader "b" has committed a different entry 1. */
     @Test
     void appendDoesNotCommitEntryBeyondItsBatch() throws Exception {
         awaitSuccess(sendAppend("a", 1, 0, SMALL_ENTRY_BYTES, SMALL_ENTRY_BYTES));

@@ -199,8 +199,8 @@ class DurableAppendsTest {
     }
 
     /**
-     * Ratis drops its queued writes when it installs a snapshot. The appends that wait for those
-     * writes must fail, or they would wait forever.
+     * Installing a snapshot makes Ratis drop its queued writes, so their appends would otherwise
+     * wait forever.
      */
     @Test
     void pendingAppendsFailWhenSnapshotIsInstalled() throws Exception {

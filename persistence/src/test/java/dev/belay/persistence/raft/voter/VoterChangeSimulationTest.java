@@ -28,7 +28,7 @@ class VoterChangeSimulationTest {
     private static final int RUN_COUNT = 6000;
     private static final int STEPS_PER_RUN = 600;
 
-    /** A log entry: either a write or a new voter configuration. */
+    /** A log entry: either a write, or a voter configuration with write ID 0. */
     private record Entry(long term, int writeId, Optional<VoterConfiguration> configuration) {}
 
     private static final class Voter {
@@ -269,7 +269,6 @@ class VoterChangeSimulationTest {
                         && voters[candidateIndex].isAsUpToDateAs(voter));
     }
 
-    /** Copies the leader's log to a voter, unless that voter is in a newer term. */
     private void replicate(Voter leader, int followerIndex) {
         var follower = voters[followerIndex];
         if (leader.leaderTerm > 0 && follower != leader && follower.term <= leader.leaderTerm) {
