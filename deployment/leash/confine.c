@@ -42,7 +42,7 @@ static bool failed(const char *what) {
 
 static struct __user_cap_header_struct capability_header = {.version = _LINUX_CAPABILITY_VERSION_3};
 
-// Without KILL, neither the watchdog nor its death could stop another user's process (safety.md 9).
+// Without KILL, neither the watchdog nor its death could stop another user's process (safety rule 9).
 // The node needs DAC_OVERRIDE for the child's /proc entries.
 static bool has_capabilities(void) {
     static const struct { int bit; const char *name; } needed[] = {

@@ -25,7 +25,7 @@ class ExploreCommandTest {
                                 .split(" "));
         assertThat(result.status()).isEqualTo(1);
         assertThat(result.out())
-                .contains("off: WAIT_FOR_THE_LEASE (safety.md 13)", "seed 9", "BROKEN after");
+                .contains("off: WAIT_FOR_THE_LEASE (safety rule 13)", "seed 9", "BROKEN after");
 
         var replayLines = result.out().lines().filter(line -> line.contains("--replay")).toList();
         assertThat(replayLines).hasSize(1);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * When the Raft leader fails, the log stalls until a new leader is elected. The stall must end
- * before a server's lease expires, or the server would pause its VMs (safety.md 12).
+ * before a server's lease expires, or the server would pause its VMs (safety rule 12).
  *
  * <p>Belay guarantees this only with default timeouts and with responsive disks and CPUs, so stalls
  * on a slow host are ignored. Run this test alone, so that other work does not slow the host down.

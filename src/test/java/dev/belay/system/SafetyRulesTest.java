@@ -26,10 +26,10 @@ class SafetyRulesTest {
     /** Matches whitespace, including a line break inside a comment. */
     private static final String SEPARATOR = "[\\s*/]+";
 
-    /** Matches a citation of one or more rules: {@code safety.md N, N and N}. */
+    /** Matches a citation of one or more rules: {@code safety rules N, N and N}. */
     private static final Pattern CITATION =
             Pattern.compile(
-                    "(?i)\\bsafety(?:\\.md)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)"
+                    "(?i)\\bsafety(?:\\.md|%1$srules?)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)"
                             .formatted(SEPARATOR));
 
     private static final Pattern NUMBER = Pattern.compile("\\d+");
@@ -104,7 +104,7 @@ class SafetyRulesTest {
     @Test
     void detectsCitationOfUnknownRule() throws IOException {
         var comment =
-                " * Example (safety.md %d, %d\n     * and\n * %d), see safety %d."
+                " * Example (safety rules %d, %d\n     * and\n * %d), see safety %d."
                         .formatted(1, 14, 99, 2);
 
         assertThat(citedRules(comment)).containsExactly(1, 14, 99, 2);

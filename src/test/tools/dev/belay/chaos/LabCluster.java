@@ -240,7 +240,7 @@ final class LabCluster implements TargetCluster {
     public Action takeOutOfService(String server) {
         var undo = inject(FaultKind.POWER_LOSS, "", server);
         // Until it is fenced, the server could be assigned a VM, which would be stuck until the
-        // server returns (safety.md 20).
+        // server returns (safety rule 20).
         if (!StoppableWaiter.awaitEvenIfRunStopped(TIMEOUT, () -> isFenced(server))) {
             throw new LabException(server + " was not fenced after its power cut");
         }

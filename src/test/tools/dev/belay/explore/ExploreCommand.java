@@ -181,7 +181,7 @@ public final class ExploreCommand implements Callable<Integer> {
             return searchWithEachRuleDisabled();
         }
         disabledRules.forEach(
-                rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.safetyDocSections()));
+                rule -> out.printf("off: %s (safety rule %s)%n", rule, rule.safetyDocSections()));
         return (depth == 0 || searchExhaustively()) && (maxSteps == 0 || searchRandomly()) ? 0 : 1;
     }
 

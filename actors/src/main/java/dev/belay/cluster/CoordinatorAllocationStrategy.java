@@ -19,7 +19,7 @@ import scala.jdk.javaapi.CollectionConverters;
  * that node the entity's coordinator, which is unrelated to Pekko's shard coordinator.
  *
  * <p>The strategy prefers a witness. It avoids any server whose failure the entity must handle
- * (safety.md 25). Such a server is chosen only if no other voting node is alive. Each entity
+ * (safety rule 25). Such a server is chosen only if no other voting node is alive. Each entity
  * normally has its own shard, so that it can be placed individually.
  */
 public final class CoordinatorAllocationStrategy

@@ -14,7 +14,7 @@ import scala.jdk.javaapi.CollectionConverters;
  * of this node and the members that it reaches directly.
  *
  * <p>If the local side has a majority of the voters, Belay keeps every node that this side can
- * reach (safety.md 17). This matters when only the link between two nodes is broken. By default,
+ * reach (safety rule 17). This matters when only the link between two nodes is broken. By default,
  * Pekko would down both nodes and terminate their processes. With Belay, both keep running their
  * VMs, because each can still reach the quorum. Until the link is repaired, the two nodes interact
  * only through other nodes and the journal.

@@ -15,7 +15,7 @@ import org.apache.pekko.actor.setup.Setup;
  * Lets the split brain resolver check whether one side of a partition hosts VMs. By default, Pekko
  * shuts down every node on the minority side, which would disrupt those VMs in two ways. First, a
  * server's lease would expire while its node restarts. Second, a lockstep VM can continue without
- * quorum only while the nodes on both of its servers are running (safety.md 14).
+ * quorum only while the nodes on both of its servers are running (safety rule 14).
  */
 public final class PartitionWorkload extends Setup {
     private final NodeDirectory nodeDirectory;

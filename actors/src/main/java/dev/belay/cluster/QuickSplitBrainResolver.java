@@ -24,7 +24,7 @@ import scala.concurrent.duration.FiniteDuration;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Runs Pekko's keep-majority strategy (safety.md 17) every 100 ms. The stock provider's fixed
+ * Runs Pekko's keep-majority strategy (safety rule 17) every 100 ms. The stock provider's fixed
  * one-second tick would more than double the time needed to down a failed node.
  *
  * <p>There are three exceptions to the strategy. A node is not downed if it is reachable from the

@@ -5,16 +5,16 @@ import java.time.Instant;
 /**
  * Confirmation that an incarnation (generation) of a server no longer runs any VMs, so that they
  * can safely start elsewhere. {@link Kind#LEASE} alone proves nothing about a lockstep replica,
- * which its peer can keep running (safety.md 14).
+ * which its peer can keep running (safety rule 14).
  */
 public record FencingProof(Kind kind, String detail, Instant at) {
     public enum Kind {
         /**
          * The cluster stopped renewing the server's lease, and then waited for it to expire
-         * (safety.md 13).
+         * (safety rule 13).
          */
         LEASE,
-        /** A fence agent powered the server off and confirmed that it is off (safety.md 15). */
+        /** A fence agent powered the server off and confirmed that it is off (safety rule 15). */
         AGENT,
         /** The server has rebooted, which terminates all of its VMs. */
         REBOOTED,

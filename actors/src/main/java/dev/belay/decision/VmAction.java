@@ -83,7 +83,7 @@ public sealed interface VmAction {
     /**
      * Asks whether the replica is still running, and notifies its server that the journal now
      * records the pair as being in lockstep. From then on, the peer can permit the replica to keep
-     * running even if the lease of the replica's server expires (safety.md 14).
+     * running even if the lease of the replica's server expires (safety rule 14).
      */
     record CheckRunningInLockstep(
             @WireName("right") ReplicaId replicaId, @WireName("partner") ReplicaId peer)

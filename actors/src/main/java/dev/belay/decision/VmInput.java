@@ -278,7 +278,7 @@ public sealed interface VmInput {
 
     /**
      * The last deadline extension that {@code peer} granted has expired, by this entity's clock. An
-     * extension lets the other replica of a lockstep pair keep running without a lease (safety.md
+     * extension lets the other replica of a lockstep pair keep running without a lease (safety rule
      * 14).
      *
      * @param peer a lockstep replica that has terminated

@@ -12,7 +12,7 @@ import java.nio.file.Path;
 /**
  * Stores each VM's epoch floor: the highest epoch (instance number) that this server has started or
  * rejected. This server must never again start an instance at or below that epoch, even after the
- * node process restarts (safety.md 19). Each epoch floor is kept in a file named after the VM.
+ * node process restarts (safety rule 19). Each epoch floor is kept in a file named after the VM.
  */
 public record EpochFloorStore(Path directory) {
 

@@ -442,7 +442,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      *
      * <p>The delay holds back a server that can send but not receive. Such a server is the first to
      * miss heartbeats, so it would otherwise report first and win. The replica on the healthy
-     * server would then be killed, and the VM would have to restart (safety.md 7).
+     * server would then be killed, and the VM would have to restart (safety rule 7).
      */
     private void reportAfterQuorumCheck(ReplicaEvent.PeerLost event) {
         getContext()

@@ -103,7 +103,7 @@ public interface PairOperations {
 
     /**
      * Handles the loss of heartbeats from the peer's node. In lockstep, the replica's network
-     * output is blocked until {@link #goSolo} is called (safety.md 23), and a secondary also
+     * output is blocked until {@link #goSolo} is called (safety rule 23), and a secondary also
      * prepares to take over. This method is thread-safe.
      *
      * @return whether the peer counts as lost. The result is false for a mirror, because mirroring
@@ -114,7 +114,7 @@ public interface PairOperations {
     /**
      * Applies the VM's protection level. If the level is SYSTEM or the replica is part of a
      * lockstep pair, the guest may send only the kinds of network traffic that lockstep allows
-     * (safety.md 23). This method is thread-safe.
+     * (safety rule 23). This method is thread-safe.
      */
     void setProtectionLevel(ReplicaId replica, ProtectionLevel level);
 
@@ -132,7 +132,7 @@ public interface PairOperations {
 
     /**
      * Returns whether the local replica vouches for its peer, that is, confirms that the pair is
-     * intact (safety.md 14). The pair is intact if the replicas are connected and in lockstep, the
+     * intact (safety rule 14). The pair is intact if the replicas are connected and in lockstep, the
      * journal records them as being in lockstep, and there is no sign that the peer has failed.
      * This method is thread-safe.
      */

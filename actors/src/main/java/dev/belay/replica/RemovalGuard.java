@@ -3,7 +3,7 @@ package dev.belay.replica;
 import java.io.IOException;
 import java.util.Set;
 
-/** Prevents restores from using a backup while it is being deleted (safety.md 33). */
+/** Prevents restores from using a backup while it is being deleted (safety rule 33). */
 public interface RemovalGuard {
     /** A guard that permits every removal. It is for backups that no cluster uses. */
     RemovalGuard NONE = (_, removal) -> removal.run(Set.of());

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 /**
  * Starts and stops the replicas (VM processes) on this server. A watchdog process pauses or kills
  * each replica when the server's lease expires, unless the replica's peer confirms that lockstep is
- * intact (safety.md 14). A {@link ReplicaId} consists of the VM, an epoch (instance number), the
+ * intact (safety rule 14). A {@link ReplicaId} consists of the VM, an epoch (instance number), the
  * server and its incarnation (generation number).
  *
  * <p>All methods are idempotent per VM and epoch, do not block unless stated otherwise, and fail
@@ -30,7 +30,7 @@ public interface Replicas {
      * latest lease grant. The stage completes when the guest's CPUs are running. If the replica is
      * already running, its status is returned. Any older replica of the VM on this server is killed
      * first, and its disk exports are closed. A valid lease for the incarnation is required
-     * (safety.md 11).
+     * (safety rule 11).
      *
      * @param diskHistory determines how mirrored disks are handled. They are created if the guest
      *     has never run; otherwise the start fails if a disk is missing. Disks that belong to an

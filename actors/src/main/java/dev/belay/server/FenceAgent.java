@@ -12,7 +12,7 @@ public interface FenceAgent {
      * The outcome of a power-off attempt.
      *
      * @param poweredOff whether the server is confirmed to be off; an unconfirmed command does not
-     *     count as fencing (safety.md 15)
+     *     count as fencing (safety rule 15)
      */
     record Result(boolean poweredOff, String detail) {}
 

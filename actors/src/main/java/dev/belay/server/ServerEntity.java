@@ -36,7 +36,7 @@ import org.apache.pekko.persistence.typed.javadsl.Effect;
  * entity marks it as suspect, waits for its lease to expire, and fences it.
  *
  * <p>The entity normally runs on a node other than that server. When the entity is restarted or
- * relocated, it starts every wait again from the beginning (safety.md 13).
+ * relocated, it starts every wait again from the beginning (safety rule 13).
  */
 public final class ServerEntity
         extends StateMachineEntity<

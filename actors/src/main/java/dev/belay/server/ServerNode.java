@@ -55,7 +55,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  *
  * <p>This actor also runs {@link IncarnationStateMachine}, which manages the server's lease and
  * incarnation. The incarnation is a number that grows when the server rejoins the cluster after a
- * reboot or after killing all its VMs (safety.md 1).
+ * reboot or after killing all its VMs (safety rule 1).
  *
  * <p>After a crash of the node process, this actor keeps the incarnation and reattaches to the
  * running VMs. If the server has been fenced, this actor kills all VMs, reports the cleanup, and

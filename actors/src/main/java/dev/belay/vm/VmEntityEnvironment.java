@@ -20,7 +20,7 @@ public interface VmEntityEnvironment {
 
     /**
      * Returns how long to wait until every server's current lease has certainly expired. This is
-     * the longest known lease duration plus a safety margin (safety.md 13, 14).
+     * the longest known lease duration plus a safety margin (safety rules 13, 14).
      */
     Duration longestLeaseExpiryWait();
 

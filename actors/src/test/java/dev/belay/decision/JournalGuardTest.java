@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Tests which guards each event carries, and which replica each command targets. A guard is a
  * precondition on a server's incarnation that the journal checks when it commits the event
- * (safety.md 3).
+ * (safety rule 3).
  */
 class JournalGuardTest {
     private static final JournalGuard ALPHA_MAY_RUN_VMS = new JournalGuard.Grants(ALPHA, INCARNATION_2);

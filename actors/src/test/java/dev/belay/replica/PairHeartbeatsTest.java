@@ -122,7 +122,7 @@ class PairHeartbeatsTest {
         assertThat(extensionGrants).isEmpty();
     }
 
-    /** A delayed reply must not lengthen the extension (safety.md 8, 14). */
+    /** A delayed reply must not lengthen the extension (safety rules 8, 14). */
     @Test
     void peerExtendsDeadlineToRequestTimePlusLeaseDuration() {
         var actor = spawnActor(Duration.ofSeconds(30));

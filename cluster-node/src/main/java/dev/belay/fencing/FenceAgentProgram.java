@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Powers off servers by running external programs that follow the ClusterLabs fence agent
  * convention. A server counts as powered off only if the {@code off} action was run and the {@code
- * status} action then exited with code 2 (safety.md 15).
+ * status} action then exited with code 2 (safety rule 15).
  */
 public final class FenceAgentProgram implements FenceAgent {
     private static final int EXIT_POWERED_OFF = 2;

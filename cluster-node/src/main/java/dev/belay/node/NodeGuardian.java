@@ -368,7 +368,7 @@ final class NodeGuardian {
 
     /**
      * Gives each entity its own shard, so that entities can be placed individually. A server's
-     * entity can then run on a node other than that server (safety.md 25).
+     * entity can then run on a node other than that server (safety rule 25).
      */
     private static final class ShardPerEntityExtractor<M>
             extends ShardingMessageExtractor<ShardingEnvelope<M>, M> {

@@ -18,7 +18,7 @@ import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 /**
  * Maps VM entities to shards. An entity is the actor that makes the decisions for one VM.
  *
- * <p>An entity should run on a different node than its VM (safety.md 25). Pekko places whole
+ * <p>An entity should run on a different node than its VM (safety rule 25). Pekko places whole
  * shards, so by default each entity has its own shard. If the cluster has a witness and a static
  * node list, the entities share a few shards instead. The witness runs no VMs and can host all
  * entities, and a few shards relocate faster than many.

@@ -26,7 +26,7 @@ final class GrantedLeases {
 
     /**
      * Incarnations that the server ended by killing all its VMs. An ended incarnation never starts
-     * a VM or accepts a lease again (safety.md 1).
+     * a VM or accepts a lease again (safety rule 1).
      */
     private final Set<Incarnation> endedIncarnations = ConcurrentHashMap.newKeySet();
 

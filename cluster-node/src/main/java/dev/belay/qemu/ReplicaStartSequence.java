@@ -221,7 +221,7 @@ final class ReplicaStartSequence {
         BootIndexes.restoreRegularOrderAtNextReset(spec, qmp, GUEST_RESUME_TIMEOUT);
         throwIfAborted.run();
         packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.getAsLong());
-        // Final lease check before the guest can send anything (safety.md 11).
+        // Final lease check before the guest can send anything (safety rule 11).
         replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         diskFiles.markInUse(replicaId);
         replica.saveManifest(replica.manifest().toRunning());

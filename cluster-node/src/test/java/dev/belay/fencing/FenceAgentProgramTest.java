@@ -95,7 +95,7 @@ class FenceAgentProgramTest {
     }
 
     /**
-     * Belay decides from an agent's metadata output whether to trust the agent (safety.md 15), so
+     * Belay decides from an agent's metadata output whether to trust the agent (safety rule 15), so
      * that output must never be lost.
      */
     @RepeatedTest(20)

@@ -50,7 +50,7 @@ class VmShardExtractorTest {
 
     /**
      * Without a witness, the sharded entities that supervise VMs run on servers. Each entity needs
-     * its own shard, so that it can be kept off the server that runs its VM (safety.md 25).
+     * its own shard, so that it can be kept off the server that runs its VM (safety rule 25).
      */
     @Test
     void usesOneShardPerVmWhenClusterHasNoWitness() {

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * Grants leases. A lease is a server's short-lived permission to run VMs, and applies to one
  * incarnation (generation number) of that server. Each verdict comes from the quorum, through a
- * linearizable read that begins after the request arrives (safety.md 8).
+ * linearizable read that begins after the request arrives (safety rule 8).
  */
 public interface LeaseAuthority {
     enum Verdict {

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * Renews this server's lease, which is its short-lived permission to run VMs. A lease belongs to
  * one incarnation (generation number) of the server. Renewal runs on a dedicated thread and depends
  * only on the journal, so it works before the node has joined the cluster and while actors are
- * busy. The lease period starts when the renewal request is sent (safety.md 8).
+ * busy. The lease period starts when the renewal request is sent (safety rule 8).
  *
  * <p>Each VM process has a watchdog that pauses or kills it when the lease expires. This class has
  * no persistent state, but the watchdogs and their deadlines survive a restart of the node process.
@@ -137,7 +137,7 @@ public final class LeaseRenewer implements AutoCloseable {
 
     /**
      * Returns the deadline that results from a successful request: one lease duration after the
-     * request was sent (safety.md 8).
+     * request was sent (safety rule 8).
      */
     public long deadlineFor(long sentAtNanos) {
         return sentAtNanos + leaseDuration.toNanos();

@@ -11,7 +11,7 @@ import java.util.Set;
 
 /**
  * Detects broken links. A link is broken if one node cannot reach another, but other nodes can
- * reach both. The cluster fences neither node (safety.md 17), and only notifies the operator.
+ * reach both. The cluster fences neither node (safety rule 17), and only notifies the operator.
  *
  * <p>Brief outages are ignored, because a failed node looks like a broken link until all nodes have
  * detected the failure.

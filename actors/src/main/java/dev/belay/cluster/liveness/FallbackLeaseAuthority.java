@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * Renews a server's lease through this node's journal (the Raft cluster log). While the journal is
  * unresponsive, each request also goes to the {@link LivenessPort} of the other voters, and the
  * first verdict (grant or refusal) is used. Either way, the verdict comes from a quorum read that
- * begins after the request (safety.md 8).
+ * begins after the request (safety rule 8).
  *
  * <p>The fallback is needed in two cases. First, after a node restart, the lease would expire
  * before the local journal is up. Second, this node may be able to reach other voters but not the

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Prevents a backup from being restored and removed at the same time (safety.md 33). A lock expires
+ * Prevents a backup from being restored and removed at the same time (safety rule 33). A lock expires
  * unless it is renewed, so a crashed holder cannot block others for long.
  */
 public record BackupLocks(@WireName("held") List<BackupLocked> locks) {

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 /**
  * Lists the cluster's voters and those among them that are not responding. Without a majority of
  * voters, servers cannot renew their leases, and their VMs pause. Only lockstep pairs can keep
- * running (safety.md 14).
+ * running (safety rule 14).
  */
 public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsive) {
     /** Used when the voters were not queried. */

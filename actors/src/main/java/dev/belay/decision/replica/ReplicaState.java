@@ -148,7 +148,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * A failed start may have left processes running. They are terminated before the failure is
-     * reported (safety.md 6).
+     * reported (safety rule 6).
      *
      * @param inProgress false if the cleanup failed, in which case the next command retries it
      */

@@ -32,7 +32,7 @@ import dev.belay.model.Incarnation;
  * would consider itself admitted while the cluster waits for the next incarnation. The node
  * persists each cleanup before reporting it, so that a restarted node cannot reuse the incarnation.
  *
- * <p>Start commands are accepted only for the current incarnation (safety.md 1, 11).
+ * <p>Start commands are accepted only for the current incarnation (safety rules 1, 11).
  */
 public final class IncarnationStateMachine {
     private IncarnationStateMachine() {}

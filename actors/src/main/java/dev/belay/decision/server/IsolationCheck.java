@@ -9,7 +9,7 @@ import java.util.Collection;
  *
  * <p>An isolated node must not try to mark a server as suspect in the cluster log. The entry could
  * be committed after the partition heals, and a healthy server would then lose its permission to
- * run VMs (safety.md 13).
+ * run VMs (safety rule 13).
  */
 public final class IsolationCheck {
     private IsolationCheck() {}

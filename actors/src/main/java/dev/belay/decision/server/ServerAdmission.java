@@ -70,7 +70,7 @@ final class ServerAdmission {
 
     /**
      * Grants the next incarnation, but only when no process of the previous incarnation can run
-     * (safety.md 1). The join request must refer to the previous incarnation and report it as
+     * (safety rule 1). The join request must refer to the previous incarnation and report it as
      * cleaned up. A different boot ID does not prove a reboot, because the request could be a
      * delayed message from an earlier boot.
      *

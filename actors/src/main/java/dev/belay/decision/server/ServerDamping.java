@@ -32,7 +32,7 @@ final class ServerDamping {
 
     /**
      * Returns whether most servers became unreachable at once. The likely cause is then a fault in
-     * this node or in shared equipment, such as a switch (safety.md 16).
+     * this node or in shared equipment, such as a switch (safety rule 16).
      */
     static boolean isMassFailure(ServerInput.Lost lost) {
         return lost.unreachableServerCount() >= 2
@@ -110,7 +110,7 @@ final class ServerDamping {
      * wrong, the server's VMs stop, but no VM runs twice.
      *
      * <p>Once the server is fenced by lease expiry, a single confirmation is trusted as proof that
-     * it is off (safety.md 15). That proof also covers lockstep VMs, which can keep running without
+     * it is off (safety rule 15). That proof also covers lockstep VMs, which can keep running without
      * a lease. Such a VM can restart only on a server that has its disks.
      */
     static Decision<ServerEvent, ServerAction> onConfirmOff(

@@ -96,7 +96,7 @@ public sealed interface ServerInput {
         AFTER_LEASE_EXPIRY,
         /**
          * Fence after the lease has expired, and also call the fence agent. The server has lockstep
-         * VMs, which can keep running without a lease (safety.md 14).
+         * VMs, which can keep running without a lease (safety rule 14).
          */
         POWER_OFF_AFTER_LEASE_EXPIRY,
         /**

@@ -264,7 +264,7 @@ public record ServerLiveness(
 
     /**
      * Returns when the server became unresponsive, or empty if it responds. The time is used to
-     * detect that most servers vanished together (safety.md 16).
+     * detect that most servers vanished together (safety rule 16).
      */
     public Optional<Duration> unresponsiveSince() {
         if (missingSince.isPresent() && nodeProbes.result() != ConnectResult.ANSWERED) {

@@ -290,7 +290,7 @@ public sealed interface ServerState {
 
     /**
      * The server is fenced, so its VMs have stopped, with one exception. If the only proof is lease
-     * expiry, a lockstep VM may still be running there (safety.md 14).
+     * expiry, a lockstep VM may still be running there (safety rule 14).
      */
     record Fenced(
             Server server,
@@ -315,7 +315,7 @@ public sealed interface ServerState {
 
     /**
      * Fencing is suspended, because too many servers became unresponsive at about the same time
-     * (safety.md 16).
+     * (safety rule 16).
      */
     record FencingSuspension(
             @WireName("vanished") int vanishedServers, @WireName("before") int totalServers) {}

@@ -361,7 +361,7 @@ public final class ServerStateMachine {
 
     /**
      * Returns whether the join request comes from an incarnation that was confirmed as powered off.
-     * If so, the fencing proof must be voided (safety.md 15).
+     * If so, the fencing proof must be voided (safety rule 15).
      *
      * <p>The request may merely have been delayed. Voiding the proof is then harmless: VMs that
      * have not restarted yet just wait for the lease to expire.

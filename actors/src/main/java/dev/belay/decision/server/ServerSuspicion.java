@@ -21,7 +21,7 @@ import java.util.Optional;
  * Otherwise it is fenced.
  *
  * <p>Each suspicion has its own ID, and its own wait for the lease to expire. A wait from an
- * earlier suspicion does not count, because the lease may have been renewed since (safety.md 13).
+ * earlier suspicion does not count, because the lease may have been renewed since (safety rule 13).
  */
 final class ServerSuspicion {
     private ServerSuspicion() {}

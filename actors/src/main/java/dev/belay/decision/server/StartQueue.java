@@ -15,7 +15,7 @@ import java.util.Map;
  * VMs fail over together, the most important VM recovers as fast as if it were the only one.
  *
  * <p>Queuing a command is as safe as a network delay: nothing has started, and all checks run when
- * the command is dequeued (safety.md 11). Losing a command, for example in a crash, is harmless
+ * the command is dequeued (safety rule 11). Losing a command, for example in a crash, is harmless
  * because the sender repeats it until it gets a reply.
  *
  * @param dispatched each VM's latest start, which occupies a slot until it finishes or the slot

@@ -71,7 +71,7 @@ public final class RestartRules {
 
     /**
      * Refuses a restart while the node runs VMs with shared disks. If the server's lease expires
-     * during the restart, those VMs are killed instead of paused (safety.md 9).
+     * during the restart, those VMs are killed instead of paused (safety rule 9).
      */
     public static Optional<Refusal> checkNoSharedDisks(List<Vm> vms, String self) {
         var vmsAtRisk =

@@ -4,7 +4,7 @@ package dev.belay.model.spec;
 public enum DiskKind {
     /**
      * A file that several servers can access, for example over NFS. The storage must support
-     * locking (safety.md 21).
+     * locking (safety rule 21).
      */
     SHARED,
     /**

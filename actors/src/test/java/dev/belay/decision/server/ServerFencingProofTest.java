@@ -70,7 +70,7 @@ class ServerFencingProofTest {
 
     /**
      * A power-off confirmation is useful even after the lease has expired, because a lockstep VM
-     * can keep running without a lease (safety.md 14).
+     * can keep running without a lease (safety rule 14).
      */
     @Nested
     class AfterLeaseExpiry {

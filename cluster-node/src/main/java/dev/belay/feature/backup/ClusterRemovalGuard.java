@@ -16,7 +16,7 @@ import java.util.UUID;
 /**
  * Prevents the removal of a backup that is still needed by a VM, or that is pinned (reserved) by a
  * running restore. The guard first locks the backup in the cluster log, so that no further restore
- * can pin the backup. Only then does the guard check which backups are in use (safety.md 33).
+ * can pin the backup. Only then does the guard check which backups are in use (safety rule 33).
  */
 record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implements RemovalGuard {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);

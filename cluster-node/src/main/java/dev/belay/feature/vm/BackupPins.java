@@ -21,7 +21,7 @@ import org.apache.pekko.stream.javadsl.Source;
 /**
  * Pins backups while VMs are being created or restored from them. A pin is an expiring lock that
  * prevents the removal of a backup. The pin is needed until the cluster log records that a VM uses
- * the backup (safety.md 33).
+ * the backup (safety rule 33).
  */
 public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwaiter replyAwaiter) {
     public BackupPins(ApiContext api) {

@@ -123,7 +123,7 @@ public record DiskFileView(
     /**
      * Returns whether the file is an old disk that is kept as a fallback after a revert or restore.
      * The new disks are created from the backup only at the VM's next start. If the backup is
-     * missing by then, the old disk is still needed (safety.md 29).
+     * missing by then, the old disk is still needed (safety rule 29).
      */
     private static boolean isFallback(Vm vm, DiskFile file) {
         return !vm.diskHistory().hasVmRun()

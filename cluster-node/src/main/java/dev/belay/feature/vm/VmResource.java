@@ -282,7 +282,7 @@ public final class VmResource {
 
     /**
      * Rejects a start while another VM uses one of the disks. If two starts race past this check,
-     * the lock on the disk file makes the second start fail (safety.md 21).
+     * the lock on the disk file makes the second start fail (safety rule 21).
      */
     private void rejectIfDiskIsInUse(VmName name) {
         reader.vms().stream()

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * copies hold. If the primary has tracked the changes since then, a sync needs to transfer only
  * those changes.
  *
- * <p>A marker file records that a copy is incomplete (safety.md 18). {@code FILLING} means that a
+ * <p>A marker file records that a copy is incomplete (safety rule 18). {@code FILLING} means that a
  * sync into the copy has not finished. {@code OVERLAID} means that the latest writes are still in
  * overlay files, which a lockstep secondary created. A marker can also record that no guest has
  * used the copies yet.

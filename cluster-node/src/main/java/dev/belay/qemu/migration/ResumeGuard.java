@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes the QEMU of a libvirt-managed VM refuse {@code virsh resume} until the cluster has decided
- * which side of a migration continues (safety.md 24). All methods block.
+ * which side of a migration continues (safety rule 24). All methods block.
  *
  * <p>A migration leaves all block nodes inactive on both sides, and QEMU resumes a guest only if it
  * can activate them. The guard is a block node whose activation always fails. It is part of QEMU,

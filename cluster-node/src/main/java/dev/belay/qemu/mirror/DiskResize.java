@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
  *
  * <p>The guest accesses each disk through an NBD export. An export cannot be resized, so it is
  * recreated with the new size. Meanwhile, the guest uses a temporary export of the same file, and
- * is never paused (safety.md 30).
+ * is never paused (safety rule 30).
  */
 public final class DiskResize {
     private final QemuSettings settings;

@@ -21,7 +21,7 @@ import java.util.function.LongPredicate;
  * process.
  *
  * <p>A timeout could also mean that this server is isolated. Timeouts therefore count as a loss
- * only if this server has had contact with the quorum since the first failed probe (safety.md 7).
+ * only if this server has had contact with the quorum since the first failed probe (safety rule 7).
  */
 public final class MirrorMonitor {
     /**

@@ -12,7 +12,7 @@ import java.util.List;
  * <p>Output is safe to send only if the secondary could take over without contradicting it. For
  * IPv4, COLO ensures this by comparing the output of the two instances. COLO does not compare IPv6
  * output. That output must wait until the next checkpoint has copied the primary's state to the
- * secondary (safety.md 23).
+ * secondary (safety rule 23).
  */
 public enum Ipv6Rule {
     DROP,

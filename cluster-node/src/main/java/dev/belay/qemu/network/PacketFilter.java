@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Drops a guest's outgoing packets in the kernel unless the guest's server holds a valid lease
- * (safety.md 10). A lease is the short-lived permission to run VMs. A lockstep peer can extend that
- * permission for its own VM (safety.md 14).
+ * (safety rule 10). A lease is the short-lived permission to run VMs. A lockstep peer can extend that
+ * permission for its own VM (safety rule 14).
  *
  * <p>An ingress chain on each tap device drops all packets unless the tap is in the nftables set
  * {@code open}. The kernel removes each tap from that set by the time the permission expires. A
@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * <p>In lockstep, QEMU's COLO runs the guest on two servers and compares the output of the two
  * instances. COLO lets through any traffic that it cannot compare. To block that traffic, the tap
  * is put in <em>compared-only</em> mode. This mode passes only compared traffic, ARP, RARP, and the
- * IPv6 frames that the tap's {@link Ipv6Rule} allows (safety.md 23).
+ * IPv6 frames that the tap's {@link Ipv6Rule} allows (safety rule 23).
  *
  * <p>The rules use the {@code netdev} family, whose ingress hook sees packets before the bridge
  * does. Every kernel with nftables has that family.

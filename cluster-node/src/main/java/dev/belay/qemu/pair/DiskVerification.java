@@ -186,7 +186,7 @@ public final class DiskVerification {
 
     /**
      * Reports the peer as lost, so that the cluster stops treating the peer's copy as valid
-     * (safety.md 2). The subsequent resync repairs the differences. Must run on the VM's work
+     * (safety rule 2). The subsequent resync repairs the differences. Must run on the VM's work
      * queue.
      */
     public void markPeerOutdated() {

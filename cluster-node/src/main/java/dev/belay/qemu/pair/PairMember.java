@@ -227,7 +227,7 @@ public final class PairMember {
     /**
      * Arranges for a lockstep primary's network output to be blocked when this JVM exits, because
      * the secondary then takes over. Lockstep does not hold back ARP packets, so an unblocked
-     * primary would keep attracting client traffic (safety.md 23).
+     * primary would keep attracting client traffic (safety rule 23).
      */
     private void blockOutputAtExitIfLeading() {
         synchronized (transitionLock) {

@@ -137,7 +137,7 @@ public final class PeerLossHandler {
     /**
      * Reports any loss recorded by the previous node process. The peer may have taken over in the
      * meantime, so output stays blocked until the cluster decides which replica continues
-     * (safety.md 23).
+     * (safety rule 23).
      */
     void restoreFromMarker() {
         if (member.state().stage() == PairState.Stage.LEADING && Files.exists(peerLostMarker())) {
@@ -212,7 +212,7 @@ public final class PeerLossHandler {
     /**
      * Briefly delays a secondary's report while its own disk is not writable. A failure of that
      * disk looks like a lost primary, and the replica whose report is committed first continues
-     * alone (safety.md 7). The delay lets a healthy primary win. If the broken secondary won, the
+     * alone (safety rule 7). The delay lets a healthy primary win. If the broken secondary won, the
      * guest would have to restart.
      */
     private void reportAfterProbingDisk(ReplicaEvent event) {

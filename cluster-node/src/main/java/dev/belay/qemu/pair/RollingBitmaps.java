@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the writes that the peer (a mirror or lockstep secondary) could lose in a power cut
- * (safety.md 28). All methods block.
+ * (safety rule 28). All methods block.
  *
  * <p>QEMU's quorum block node sends each write to both servers. Two bitmaps on that node record
  * every completed write. After each flush of the peer's disk, the older bitmap is cleared. Only

@@ -13,7 +13,7 @@ import java.util.List;
  * With the {@code fastPath} option, QEMU opens it directly.
  *
  * <p>If a fast-path disk is writable and not mirrored, the daemon closes the file, and QEMU takes
- * the file lock (safety.md 21).
+ * the file lock (safety rule 21).
  *
  * <p>If a fast-path disk is mirrored, its file stays open in both processes. This is safe because
  * the file is a raw image. The daemon holds the lock and writes any data that is copied from
@@ -56,7 +56,7 @@ public final class DiskNodes {
         // a lock, because no other process uses its file.
         file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
         // Never use io_uring, because its writes can complete after the process has been killed
-        // (safety.md 6, 19).
+        // (safety rules 6, 19).
         file.put("aio", useDirectIo ? "native" : "threads");
         file.putObject("cache").put("direct", useDirectIo);
         if (disk.preallocate()) {

@@ -22,7 +22,7 @@ import java.util.Optional;
 
 /**
  * Launches and cleans up the libvirt domain of an adopted VM, which libvirt defines but Belay
- * controls (safety.md 31). All methods block.
+ * controls (safety rule 31). All methods block.
  */
 public final class LibvirtGuest {
     private final Replica replica;

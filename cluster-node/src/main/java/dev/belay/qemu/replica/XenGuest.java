@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Controls the domain of a Xen guest (safety.md 32). A {@link Replica} needs a main process, but a
+ * Controls the domain of a Xen guest (safety rule 32). A {@link Replica} needs a main process, but a
  * domain is not a process. The storage daemon takes that role. When the daemon's {@link Watchdog}
  * stops the daemon, it also stops the domain. All methods block.
  */

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects whether the peer's copy of a VM's disks was rolled back, for example to a storage
- * snapshot (safety.md 28). The peer is a mirror or a lockstep secondary.
+ * snapshot (safety rule 28). The peer is a mirror or a lockstep secondary.
  *
  * <p>The primary tracks each write until the peer has flushed it. After the peer loses power,
  * resending the tracked writes repairs the peer's copy. A rollback cannot be repaired in this way,

@@ -325,7 +325,7 @@ public final class Takeover {
     }
 
     /**
-     * Tracks the disks whose overlays are not merged yet (safety.md 18), and keeps the guest paused
+     * Tracks the disks whose overlays are not merged yet (safety rule 18), and keeps the guest paused
      * during the merge.
      */
     private final class OverlayMerge {

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * secondary's writes since the last checkpoint. QEMU empties the overlays at each checkpoint, which
  * normally costs eight flushes per disk while the guest is paused.
  *
- * <p>The overlays need to be durable only after the secondary takes over (safety.md 18), so
+ * <p>The overlays need to be durable only after the secondary takes over (safety rule 18), so
  * flushing stays off until then. A marker file lets a restarted Belay process detect that flushing
  * is off.
  */

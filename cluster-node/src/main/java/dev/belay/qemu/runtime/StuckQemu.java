@@ -9,7 +9,7 @@ import java.nio.file.Path;
 
 /**
  * Tracks a QEMU process that was killed but cannot exit, because it is blocked on a hung disk. The
- * VM's local files must not be reused until the process has exited (safety.md 19). Until then, the
+ * VM's local files must not be reused until the process has exited (safety rule 19). Until then, the
  * process's pending writes may still modify those files, and no file lock prevents that.
  */
 public final class StuckQemu {

@@ -69,7 +69,7 @@ public final class DiscoveredWatchdogs {
 
     /**
      * Extends the deadlines, unless this server's incarnation (generation number) has changed since
-     * it started the VM (safety.md 9). This method does not block, and does not resume paused
+     * it started the VM (safety rule 9). This method does not block, and does not resume paused
      * processes.
      */
     public void extendDeadline(Incarnation grantedIncarnation, long deadline) {

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The watchdog's deadline is extended whenever the cluster renews the server's lease, or the
  * VM's peer confirms that lockstep is intact. Without an extension, the watchdog pauses or kills
- * its child, even if this JVM has hung or died (safety.md 9). All times are CLOCK_BOOTTIME values
+ * its child, even if this JVM has hung or died (safety rule 9). All times are CLOCK_BOOTTIME values
  * in nanoseconds.
  */
 public final class Watchdog {

@@ -30,7 +30,7 @@ import scala.jdk.javaapi.FutureConverters;
  * event's guard (precondition) does not hold or the event cannot be serialized. A rejection
  * guarantees that nothing was stored. A write <em>fails</em> on a sequence number conflict or a
  * timeout. After a failure, the persistent actor (entity) stops and replays its events before its
- * next decision (safety.md 4).
+ * next decision (safety rule 4).
  */
 public final class RaftJournalPlugin extends AsyncWriteJournal {
     private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");

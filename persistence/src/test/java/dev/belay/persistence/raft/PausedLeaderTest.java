@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests a Raft leader that is replaced while its process is paused. After resuming, the old leader
  * has not yet detected its replacement, but must not renew the lease of a server that was fenced
- * during the pause (safety.md 8).
+ * during the pause (safety rule 8).
  *
  * <p>The old leader is voter "c", which runs in a separate JVM. The fenced server is "alpha".
  */

@@ -34,8 +34,8 @@ import java.util.Optional;
  * </pre>
  *
  * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that
- * missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once its
- * memory has been sent, a guest never resumes on the source (safety.md 24).
+ * missed it as outdated (safety rule 2), and the lender's copy is never marked outdated. Once its
+ * memory has been sent, a guest never resumes on the source (safety rule 24).
  */
 final class BorrowedDisks {
     private BorrowedDisks() {}

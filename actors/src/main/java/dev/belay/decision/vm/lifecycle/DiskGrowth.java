@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 /**
  * Grows mirrored disks while the VM runs. The new size is stored first, so that any later start
  * applies it. Belay then drops the disk copy on the VM's second server, grows the local disks and
- * syncs a new copy (safety.md 30).
+ * syncs a new copy (safety rule 30).
  */
 public final class DiskGrowth {
     private DiskGrowth() {}

@@ -13,7 +13,7 @@ import java.util.Optional;
 /**
  * Undoes a revert to a backup or snapshot, so that a stopped VM uses its previous disks again. The
  * undo is recorded as another revert, followed by {@code DisksInherited}, which reattaches those
- * disks (safety.md 29).
+ * disks (safety rule 29).
  */
 final class RevertUndo {
     private RevertUndo() {}

@@ -100,7 +100,7 @@ public final class VmLevels {
 
     /**
      * Returns a warning if a lockstep VM has only IPv6 addresses. Lockstep drops IPv6 packets,
-     * unless {@link Ipv6#HELD} makes it hold them until the next checkpoint (safety.md 23).
+     * unless {@link Ipv6#HELD} makes it hold them until the next checkpoint (safety rule 23).
      */
     public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM

@@ -37,7 +37,7 @@ import java.util.List;
  * <p>Invariants: a secondary is unusable until the journal records the completed sync. If either
  * replica fails before then, the primary continues, or the VM restarts from the primary's disks.
  * Completion is recorded only after both servers confirm it. The secondary is asked only after the
- * primary has reported completion, so the secondary's reply implies both confirmations (safety.md
+ * primary has reported completion, so the secondary's reply implies both confirmations (safety rule
  * 22).
  */
 final class VmPairing {
@@ -103,7 +103,7 @@ final class VmPairing {
 
     static VmAction prepareSecondaryAction(Syncing state) {
         // Mirrors and migration targets use level RESTART. At level SYSTEM, the packet filter would
-        // drop the kinds of traffic that lockstep cannot compare (safety.md 23).
+        // drop the kinds of traffic that lockstep cannot compare (safety rule 23).
         var level =
                 state.purpose() == PairPurpose.LOCKSTEP
                         ? ProtectionLevel.SYSTEM
@@ -331,7 +331,7 @@ final class VmPairing {
     /**
      * Decides whether the source or the target resumes the guest. When this method is called, the
      * target has the complete VM, and the guest is paused on both servers. Neither server resumes
-     * the guest until the journal has stored this decision (safety.md 24).
+     * the guest until the journal has stored this decision (safety rule 24).
      */
     private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), state.secondary())) {

@@ -167,8 +167,8 @@ final class VmPlacement {
 
     /**
      * Permits a server to start the VM. A VM that is not running can get this permission in no
-     * other way (safety.md 1). The journal rejects the grant if the server has been fenced in the
-     * meantime (safety.md 3).
+     * other way (safety rule 1). The journal rejects the grant if the server has been fenced in the
+     * meantime (safety rule 3).
      */
     static VmDecisionBuilder grantStart(VmDecisionBuilder builder, ReplicaId replicaId) {
         return builder.addFailoverStep(

@@ -389,7 +389,7 @@ public final class VmRecovery {
 
     /**
      * Terminates the mirror of a VM that has stopped. Both disk copies stay up to date, because a
-     * stopped VM completes no further writes (safety.md 20).
+     * stopped VM completes no further writes (safety rule 20).
      */
     private static VmDecisionBuilder endMirror(
             VmDecisionBuilder builder, ReplicaId primary, String reason) {
@@ -406,7 +406,7 @@ public final class VmRecovery {
 
     /**
      * Stops the mirror's storage daemon to lock out the failed server, which may still be writing
-     * to both disk copies (safety.md 19).
+     * to both disk copies (safety rule 19).
      */
     private static VmDecisionBuilder lockOutLostServerFromMirror(VmDecisionBuilder builder) {
         builder.vm()

@@ -38,7 +38,7 @@ import java.util.Optional;
  * </pre>
  *
  * <p>Invariant: the journal records the winner before either replica is notified. From then on, the
- * loser's output never reaches clients, and only the winner's disks are up to date (safety.md 5,
+ * loser's output never reaches clients, and only the winner's disks are up to date (safety rules 5,
  * 7). The winner need not wait for the loser to terminate: a primary that loses its secondary
  * blocks its output until instructed to continue, and a secondary's output is always blocked.
  *

@@ -51,7 +51,7 @@ import java.util.stream.Stream;
  * </pre>
  *
  * <p>A replica is the VM's process on one server, and a {@link ReplicaId} identifies it. Invariant:
- * a start is granted only when no older replica can still be running (safety.md 1, 13).
+ * a start is granted only when no older replica can still be running (safety rules 1, 13).
  */
 public final class VmStateMachine {
     private VmStateMachine() {}

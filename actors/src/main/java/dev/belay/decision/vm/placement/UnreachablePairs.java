@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 /**
  * Detects lockstep pairs (one VM running on two servers) in which neither server responds. The
  * guest may still be running, because the two replicas can keep each other alive without contact
- * with the cluster (safety.md 14). Fencing these servers could kill that guest. The VM could not
+ * with the cluster (safety rule 14). Fencing these servers could kill that guest. The VM could not
  * restart elsewhere, because no third server has its disks.
  */
 public final class UnreachablePairs {

@@ -97,7 +97,7 @@ public final class DiskChange {
 
     /**
      * Applies the pending request to revert the VM's disks. The VM gives up all existing disk
-     * copies, so its next start creates new disks (safety.md 29).
+     * copies, so its next start creates new disks (safety rule 29).
      */
     static Vm revert(Vm vm) {
         var diskHistory =

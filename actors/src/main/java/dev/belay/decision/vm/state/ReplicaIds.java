@@ -94,7 +94,7 @@ public final class ReplicaIds {
     /**
      * Returns whether a replica may be running despite the proof. A lease expiry is not enough
      * while another replica of the VM is terminating, because lockstep peers can keep each other
-     * running without a lease (safety.md 14).
+     * running without a lease (safety rule 14).
      */
     public static boolean mayRunDespiteProof(Vm vm, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE && !vm.terminatingReplicas().isEmpty();

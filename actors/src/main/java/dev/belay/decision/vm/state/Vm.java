@@ -269,7 +269,7 @@ public record Vm(
 
     /**
      * Returns whether the disks are being enlarged. The VM drops its second disk copy for the
-     * resize, and gets a new copy only afterward (safety.md 30).
+     * resize, and gets a new copy only afterward (safety rule 30).
      */
     public boolean isResizingDisks() {
         return intent.resizingDisks();

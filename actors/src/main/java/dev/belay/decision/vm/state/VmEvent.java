@@ -177,7 +177,7 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * The mirror's disk copy is up to date. From now on, a write is acknowledged only after it has
-     * reached both copies (safety.md 2).
+     * reached both copies (safety rule 2).
      */
     record MirrorReached(Instant at, ReplicaId primary, @WireName("holder") ReplicaId mirror)
             implements VmEvent, GuardedEvent {
@@ -217,7 +217,7 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * The winner continues without its lockstep peer or mirror, and now has the only up-to-date
-     * disks. The loser never runs again (safety.md 5).
+     * disks. The loser never runs again (safety rule 5).
      */
     record SoloGranted(
             Instant at, ReplicaId winner, ReplicaId loser, @WireName("why") String reason)

@@ -160,7 +160,7 @@ public final class VmEventHandler {
                     new Placing(vm, candidate, refusals);
             case VmEvent.NoServerFound(_, var refusals) -> new Waiting(vm, refusals);
             // Do not mark any disk copy as outdated yet, because the guest may never start
-            // (safety.md 20).
+            // (safety rule 20).
             case VmEvent.StartGranted(_, var replicaId) ->
                     new Starting(
                             vm.withGrantedEpoch(replicaId.epoch()).withProblem(Optional.empty()),

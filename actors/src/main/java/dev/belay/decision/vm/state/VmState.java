@@ -101,7 +101,7 @@ public sealed interface VmState {
 
     /**
      * The VM runs on the primary while its disks, memory or both are copied to the secondary. The
-     * secondary is unusable until the sync completes (safety.md 22).
+     * secondary is unusable until the sync completes (safety rule 22).
      */
     record Syncing(Vm vm, ReplicaId primary, ReplicaId secondary, SyncStage stage, int percent)
             implements Present {

@@ -384,7 +384,7 @@ class PairInputsTest {
 
     /**
      * The VM's state tracks the losing replica for as long as that replica may be running
-     * (safety.md 14).
+     * (safety rule 14).
      */
     @Nested
     class LoserTermination {

@@ -285,7 +285,7 @@ public final class VmDecisionInvariants {
                 }
                 // The secondary is asked to confirm the sync only after the primary has reported
                 // completion. The secondary's reply therefore means that both sides are done
-                // (safety.md 22).
+                // (safety rule 22).
                 case VmAction.AwaitSync(var secondary, var primary) ->
                         assertThat(input)
                                 .isInstanceOfSatisfying(

@@ -168,7 +168,7 @@ class VmLockstepTest {
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         }
 
-        /** Lockstep is committed only after both servers have confirmed the sync (safety.md 22). */
+        /** Lockstep is committed only after both servers have confirmed the sync (safety rule 22). */
         @Test
         void asksSecondaryToConfirmWhenPrimaryCompletesSync() {
             assertThat(
@@ -467,7 +467,7 @@ class VmLockstepTest {
         }
 
         /**
-         * A secondary is unusable until its sync has been committed as complete (safety.md 22).
+         * A secondary is unusable until its sync has been committed as complete (safety rule 22).
          * {@code DeadlineExtensionExpired} means that the secondary can no longer keep the primary
          * running without a lease.
          */

@@ -521,7 +521,7 @@ class VmMirrorTest {
 
         /**
          * The primary must not acknowledge the missed write until the journal has marked the mirror
-         * as outdated (safety.md 2).
+         * as outdated (safety rule 2).
          */
         @Test
         void dropsMirrorThatMissesWrite() {
@@ -538,7 +538,7 @@ class VmMirrorTest {
                     .isInstanceOf(Pairing.class);
         }
 
-        /** Only the server that runs the guest is trusted to report a lost peer (safety.md 7). */
+        /** Only the server that runs the guest is trusted to report a lost peer (safety rule 7). */
         @Test
         void ignoresPeerLossReportedByMirror() {
             assertIgnored(

@@ -49,7 +49,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Tests lockstep pairs whose servers are both unreachable. A replica normally stops at a deadline:
  * the expiry of its server's lease. Lockstep replicas can extend each other's deadlines beyond the
- * lease, so lease expiry does not prove that the replicas have stopped (safety.md 14).
+ * lease, so lease expiry does not prove that the replicas have stopped (safety rule 14).
  */
 class UnreachablePairsTest {
     private static final VmName WEB = new VmName("web");

@@ -7,7 +7,7 @@ import java.util.UUID;
 
 /**
  * Stores the replies to recent requests, so that a retry gets the result of the first attempt
- * (safety.md 4). Rejections are stored too, so that a delayed duplicate of a rejected request
+ * (safety rule 4). Rejections are stored too, so that a delayed duplicate of a rejected request
  * cannot succeed.
  */
 final class RequestTable {

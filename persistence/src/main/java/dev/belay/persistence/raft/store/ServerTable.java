@@ -20,8 +20,8 @@ import java.util.Optional;
  * increases after a reboot or fencing. It can be admitted (allowed to run VMs), suspect (not
  * responding; "doubted" in replies) or fenced (permanently excluded).
  *
- * <p>The status determines whether a server's lease is renewed (safety.md 8). Events carry guards,
- * which check and update the status (safety.md 3). {@code Grants} guards an event that assigns a VM
+ * <p>The status determines whether a server's lease is renewed (safety rule 8). Events carry guards,
+ * which check and update the status (safety rule 3). {@code Grants} guards an event that assigns a VM
  * to the server. {@code Trusts} clears the suspect status.
  */
 final class ServerTable {

@@ -2,7 +2,7 @@ package dev.belay.persistence.raft.store;
 
 /**
  * Thrown when the Raft log contains a command that this build does not support. All voters must
- * reach the same state, so the voter exits instead of skipping the command (safety.md 27).
+ * reach the same state, so the voter exits instead of skipping the command (safety rule 27).
  */
 public final class UnknownCommandException extends RuntimeException {
     UnknownCommandException(String reason) {

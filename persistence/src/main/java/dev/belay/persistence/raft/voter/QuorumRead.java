@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The built-in read of Ratis is unsafe here, because the leader contacts a majority only once
  * per commit index. Between writes, the leader replies from memory. A leader that was replaced
  * while paused or partitioned would reply with stale data, and could renew the lease of a fenced
- * server (safety.md 8).
+ * server (safety rule 8).
  */
 final class QuorumRead {
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(500);
