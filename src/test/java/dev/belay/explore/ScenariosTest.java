@@ -56,7 +56,7 @@ class ScenariosTest {
                         SCENARIOS_DIRECTORY.resolve("without-the-leash-and-the-gate/steps"));
         assertThat(Scenario.run(steps)).contains("BROKEN");
         assertThat(steps).contains(disablingLine);
-        assertThat(Scenario.run(steps.replace(disablingLine, ""))).contains("every law held");
+        assertThat(Scenario.run(steps.replace(disablingLine, ""))).contains("all invariants held");
     }
 
     @Test

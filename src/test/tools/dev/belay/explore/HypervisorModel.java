@@ -261,12 +261,12 @@ final class HypervisorModel {
             deadline = clock + server.leaseTicks;
         }
         if (outcome == 1) {
-            reportStartFailure(world, replicaId, "it could not", true);
+            reportStartFailure(world, replicaId, "simulated failure", true);
         } else if (deadline <= clock
                 || server.cleanedUpIncarnations.contains(replicaId.incarnation())) {
             reportStartFailure(world, replicaId, "no live lease", true);
         } else if (hasNewerEpoch(replicaId)) {
-            reportStartFailure(world, replicaId, "it comes too late", false);
+            reportStartFailure(world, replicaId, "a replica with a newer epoch exists", false);
         } else {
             killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
             if (world.isDiskLockedElsewhere(server, replicaId.vm())) {

@@ -137,7 +137,7 @@ final class Invariants {
                 && !inLockstepWithCurrent
                 && !qemu.replicaId().epoch().isAfter(JournalModel.epoch(state))) {
             throw new InvariantViolationException(
-                    "%s is heard although %s has the right to run"
+                    "%s sends traffic although %s has the right to run"
                             .formatted(qemu.replicaId(), currentReplicaId.get()));
         }
     }

@@ -168,7 +168,7 @@ final class PairModel {
         if (!bypassesBuffer && isConnected(qemu)) {
             world.diskCopies.replayOnSecondary(localServer.index, peerServer(qemu).index, vmIndex);
         }
-        checkNoAcknowledgedWriteLost(qemu.replicaId(), diskServerIndex(qemu), "is heard");
+        checkNoAcknowledgedWriteLost(qemu.replicaId(), diskServerIndex(qemu), "sends traffic");
         world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vmIndex);
     }
 

@@ -95,7 +95,7 @@ public final class Scenario {
                 log.add("%4d > %s".formatted(world.now, command));
                 execute(command.split("\\s+"));
             }
-            log.add("every law held");
+            log.add("all invariants held");
         } catch (InvariantViolationException e) {
             log.add("BROKEN: " + e.getMessage());
         }

@@ -26,7 +26,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                     "vanished at once",
                     "without an acknowledged write",
                     "no disk copy",
-                    "is heard although",
+                    "sends traffic although",
                     "its copy on",
                     "an exception");
 

@@ -130,7 +130,7 @@ final class TraceFormat {
     private static String describeRole(ReplicaState.PairRole role) {
         return switch (role) {
             case ReplicaState.Alone _ -> "";
-            case ReplicaState.Syncing(var secondary, _) -> " raises " + secondary.epoch();
+            case ReplicaState.Syncing(var secondary, _) -> " syncs " + secondary.epoch();
             case ReplicaState.Primary(var secondary) -> " leads " + secondary.epoch();
             case ReplicaState.Secondary(var primary, _) -> " follows " + primary.epoch();
             case ReplicaState.BorrowingDisks(var diskLender, _, _) ->

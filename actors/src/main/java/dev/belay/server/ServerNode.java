@@ -382,7 +382,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         } else {
             getContext()
                     .getLog()
-                    .info("ignoring admission as {}: meant for another process", admission);
+                    .info("ignoring incarnation {}, which was assigned to another process", admission);
         }
     }
 

@@ -27,9 +27,9 @@ import java.util.Map;
  * other. A borrowing guest uses only the mirror's disks, because its local disks are outdated.
  *
  * <pre>
- *  primary    vd0 (raw) → qc0.eS (quorum, both) → own0.eS (nbd) → storage daemon
+ *  primary    vd0 (raw) → qc0.eS (quorum)       → own0.eS (nbd) → storage daemon
  *                                               → rep0.eS (replication) → repn0.eS (nbd) → secondary
- *  mirrored   vd0 (raw) → qc0.eS (quorum, both) → own0.eS (nbd) → storage daemon
+ *  mirrored   vd0 (raw) → qc0.eS (quorum)       → own0.eS (nbd) → storage daemon
  *                                               → repn0.eS (nbd) → the mirror's storage daemon
  *  borrowing  vd0 (raw) → lent0.eS (nbd) → the mirror's storage daemon
  *  secondary  vd0 (raw) → colo0 (quorum) → childs0 (replication) → active0 → hidden0 → parent0 (nbd) → storage daemon

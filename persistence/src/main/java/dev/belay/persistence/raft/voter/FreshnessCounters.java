@@ -11,7 +11,7 @@ import java.util.TreeMap;
 
 /**
  * Persists each Raft voter's freshness counter, which grows while the voter runs and is used to
- * detect a rollback of its data. Error messages call it the "rollback counter".
+ * detect a rollback of its data. Error messages call it the "freshness counter".
  *
  * <p>Each voter periodically increments its own counter, stores it, and then reports it to its
  * peers. Each peer stores a copy. If a copy is higher than the voter's own value, the voter's data
@@ -66,7 +66,7 @@ public final class FreshnessCounters {
                     Long.parseLong(line.substring(separatorIndex + 1)));
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
             throw new IOException(
-                    "Invalid line in %s: '%s' (expected a voter and its rollback counter)"
+                    "Invalid line in %s: '%s' (expected a voter and its freshness counter)"
                             .formatted(file, line),
                     e);
         }

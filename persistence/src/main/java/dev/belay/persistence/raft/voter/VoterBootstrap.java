@@ -247,8 +247,8 @@ public final class VoterBootstrap {
                                 localPeer.enableVoting();
                                 register();
                             } else {
-                                LOG.error("Cannot read this voter's rollback counter", failure);
-                                onFatalError.accept("Cannot read this voter's rollback counter: " + failure);
+                                LOG.error("Cannot read this voter's freshness counter", failure);
+                                onFatalError.accept("Cannot read this voter's freshness counter: " + failure);
                             }
                         });
     }

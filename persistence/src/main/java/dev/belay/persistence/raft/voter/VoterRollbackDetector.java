@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
  * snapshot. The log then looks intact but lacks entries that the voter has acknowledged. Those
  * entries would be lost if the voter helped to elect a leader that also lacks them.
  *
- * <p>Each voter periodically increments its freshness counter ("rollback counter" in messages), and
+ * <p>Each voter periodically increments its freshness counter, and
  * the other voters record the value. After a rollback, the counter is lower than the recorded
  * values. A voter that restarts with an existing log joins Raft only after it has checked its
  * counter with a majority, itself included. This wait is acceptable because Raft needs a majority
@@ -111,7 +111,7 @@ final class VoterRollbackDetector {
             }
             contactNewVoters();
         } catch (IOException e) {
-            LOG.warn("Cannot save this voter's rollback counter; retrying", e);
+            LOG.warn("Cannot save this voter's freshness counter; retrying", e);
         }
     }
 
@@ -162,7 +162,7 @@ final class VoterRollbackDetector {
             long counter = counters.get(localVoterId);
             if (recordedCounter > counter && !startedEmpty) {
                 LOG.error(
-                        "Rollback detected: {} last saw this voter's rollback counter at {}, but the value on disk is {}",
+                        "Rollback detected: {} last saw this voter's freshness counter at {}, but the value on disk is {}",
                         peer,
                         recordedCounter,
                         counter);
@@ -174,7 +174,7 @@ final class VoterRollbackDetector {
                 counters.advanceTo(localVoterId, recordedCounter + NEW_VOTER_COUNTER_MARGIN);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot read or save this voter's rollback counter", e);
+            throw new UncheckedIOException("Cannot read or save this voter's freshness counter", e);
         }
         respondingVoters.add(peer);
         contactNewVoters();
