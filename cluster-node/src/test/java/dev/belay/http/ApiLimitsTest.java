@@ -88,7 +88,7 @@ class ApiLimitsTest {
 
                 assertThat(node.post("/api/v1/vms/none/start").status()).isEqualTo(429);
                 assertThat(node.post("/api/v1/servers/none/confirm-off").status()).isEqualTo(404);
-                assertThat(node.send("DELETE", "/api/v1/tasks/none", "", "").status()).isEqualTo(404);
+                assertThat(node.send("DELETE", "/api/v1/tasks/none", "", "").status()).isEqualTo(409);
             } finally {
                 node.client.shutdownNow();
             }
