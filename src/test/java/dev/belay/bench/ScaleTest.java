@@ -50,7 +50,8 @@ class ScaleTest {
 
             var runningVms = vms.runningVmNames();
             assertThat(runningVms).hasSize(RUNNING_VMS);
-            await().atMost(TIMEOUT).until(() -> cluster.vmsWithRunningSupervisor().equals(runningVms));
+            await().atMost(TIMEOUT)
+                    .until(() -> cluster.vmsWithRunningSupervisor().equals(runningVms));
             cluster.killNode(SimulatedCluster.WITNESS);
             cluster.startNode(SimulatedCluster.WITNESS);
 
@@ -58,7 +59,8 @@ class ScaleTest {
             // Retry, because supervisors are briefly absent while they are rebalanced to the
             // restarted node.
             await().atMost(TIMEOUT)
-                    .untilAsserted(() -> assertThat(cluster.vmsWithRunningSupervisor()).isEqualTo(runningVms));
+                    .untilAsserted(() ->
+                            assertThat(cluster.vmsWithRunningSupervisor()).isEqualTo(runningVms));
         }
     }
 

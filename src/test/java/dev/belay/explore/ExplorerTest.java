@@ -73,7 +73,10 @@ class ExplorerTest {
                                 case 0 -> WorldConfig.of(serverCount, vmCount, Set.of());
                                 case 1 ->
                                         WorldConfig.of(
-                                                serverCount, vmCount, ProtectionLevel.SYSTEM, Set.of());
+                                                serverCount,
+                                                vmCount,
+                                                ProtectionLevel.SYSTEM,
+                                                Set.of());
                                 default -> WorldConfig.mirrored(serverCount, vmCount, Set.of());
                             };
                     var walk =

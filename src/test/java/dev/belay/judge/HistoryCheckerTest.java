@@ -216,7 +216,8 @@ class HistoryCheckerTest {
 
         @Test
         void ignoresLinesFromBeforeTheRun() {
-            assertViolation(historyWithDiskLines("c1-1", "c1-2", "old"), RULE, "'old', was never sent");
+            assertViolation(
+                    historyWithDiskLines("c1-1", "c1-2", "old"), RULE, "'old', was never sent");
             assertNoViolation(
                     """
                     1 disk had vm=db lines=2
@@ -254,7 +255,9 @@ class HistoryCheckerTest {
         @Test
         void detectsDuplicateReorderedAndUnknownLines() {
             assertViolation(
-                    historyWithDiskLines("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is duplicated");
+                    historyWithDiskLines("c1-1", "c1-2", "c1-2"),
+                    RULE,
+                    "line 3, 'c1-2', is duplicated");
             assertViolation(
                     historyWithDiskLines("c1-2", "c1-1"), RULE, "'c1-2' is stored before 'c1-1'");
             assertViolation(

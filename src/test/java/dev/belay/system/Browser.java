@@ -153,7 +153,8 @@ final class Browser implements AutoCloseable {
     }
 
     void awaitText(String selector, String... expectedTexts) {
-        poll().untilAsserted(() -> assertThat(visibleText(selector)).as(selector).contains(expectedTexts));
+        poll().untilAsserted(() ->
+                assertThat(visibleText(selector)).as(selector).contains(expectedTexts));
     }
 
     /**

@@ -35,8 +35,7 @@ record ClusterDriver(Lab lab) {
      * line of test data. The failover report must also mention that the failed node refused
      * connections.
      */
-    void assertFailedOverAfterNodeCrash(
-            String vmName, GuestClient guest, String previousServer) {
+    void assertFailedOverAfterNodeCrash(String vmName, GuestClient guest, String previousServer) {
         assertThat(serverOf(vmName)).isEqualTo(otherServer(previousServer));
         assertSingleQemu(vmName);
         assertThat(guest.diskLineCount()).isEqualTo(1);

@@ -123,7 +123,8 @@ class ComponentFailureTest {
                         .atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() ->
-                                cluster.serverOf(VM_NAME).equals(cluster.otherServer(firstFailedServer))
+                                cluster.serverOf(VM_NAME)
+                                                .equals(cluster.otherServer(firstFailedServer))
                                         && cluster.vm(VM_NAME).path("secondary").isNull());
                 cluster.lab()
                         .injectFault(
@@ -146,7 +147,10 @@ class ComponentFailureTest {
                         .atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .until(() ->
-                                cluster.vm(VM_NAME).path("protection").asText().equals("PROTECTED"));
+                                cluster.vm(VM_NAME)
+                                        .path("protection")
+                                        .asText()
+                                        .equals("PROTECTED"));
             }
             vm.setProtectionLevel("component");
         });

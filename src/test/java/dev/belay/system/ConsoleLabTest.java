@@ -295,8 +295,8 @@ class ConsoleLabTest {
 
     private void awaitShopVmField(String jsonPointer, String value) {
         await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(
-                        () -> assertThat(cluster.vm("shop").at(jsonPointer).asText()).isEqualTo(value));
+                .untilAsserted(() ->
+                        assertThat(cluster.vm("shop").at(jsonPointer).asText()).isEqualTo(value));
     }
 
     /**

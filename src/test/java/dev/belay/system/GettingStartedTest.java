@@ -46,7 +46,8 @@ class GettingStartedTest {
         assertThat(
                         machines.run(
                                 "witness",
-                                firstMatch("belay join .*", serverAddOutput).group() + " --witness"))
+                                firstMatch("belay join .*", serverAddOutput).group()
+                                        + " --witness"))
                 .contains("witness is up");
     }
 

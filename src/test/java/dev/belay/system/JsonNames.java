@@ -119,7 +119,8 @@ final class JsonNames {
         for (var properties = serializer.properties(); properties.hasNext(); ) {
             var property = properties.next();
             int componentIndex = components.indexOf(property.getMember().getName());
-            writtenProperties.add(property.getName() + (componentIndex < 0 ? "()" : "@" + componentIndex));
+            writtenProperties.add(
+                    property.getName() + (componentIndex < 0 ? "()" : "@" + componentIndex));
             visit(label + "." + property.getName(), property.getType());
         }
         return writtenProperties;

@@ -224,7 +224,8 @@ class LibvirtTest {
     }
 
     @Test
-    void webConsoleOffersOnlyActionsSupportedByAdoptedVm(@TempDir Path directory) throws IOException {
+    void webConsoleOffersOnlyActionsSupportedByAdoptedVm(@TempDir Path directory)
+            throws IOException {
         var vm = AdoptedVm.install(cluster, "mail", IMAGE_DIRECTORY, "");
         vm.runBelayVmCommand("alpha", "adopt --mirror");
         try (var browser = new Browser(directory)) {

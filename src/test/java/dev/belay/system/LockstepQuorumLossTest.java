@@ -134,7 +134,10 @@ class LockstepQuorumLossTest {
                                 .allSatisfy(server -> {
                                     assertThat(serverAsSeenByWitness(server).path("state").asText())
                                             .isEqualTo("frozen");
-                                    assertThat(serverAsSeenByWitness(server).path("explanation").asText())
+                                    assertThat(
+                                                    serverAsSeenByWitness(server)
+                                                            .path("explanation")
+                                                            .asText())
                                             .contains("Fencing is suspended", "more than half");
                                 }));
 

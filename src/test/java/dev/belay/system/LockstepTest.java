@@ -121,7 +121,9 @@ class LockstepTest {
         var lineCount = lockstepVm.appendLine();
         var bootId = lockstepVm.guest().bootId().orElseThrow();
         // Look up the process now, because the sync may finish within a second.
-        var qemu = ProcessHandle.of(lockstepVm.qemuProcessOn(lockstepVm.primary()).pid()).orElseThrow();
+        var qemu =
+                ProcessHandle.of(lockstepVm.qemuProcessOn(lockstepVm.primary()).pid())
+                        .orElseThrow();
         try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             postVmAction("/protect?level=system");
             await().atMost(ClusterDriver.TIMEOUT)
@@ -234,7 +236,8 @@ class LockstepTest {
             // the lease expires.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(cluster.lab().unpausedQemuProcesses(VM)).containsExactly(winner));
+                            assertThat(cluster.lab().unpausedQemuProcesses(VM))
+                                    .containsExactly(winner));
             cluster.lab().healNetwork(primary);
             LockstepVmDriver.awaitKilled(loser);
             assertThat(lockstepVm.qemuProcesses()).contains(winner);

@@ -190,7 +190,8 @@ class MissingQemuTest {
                     restartNode(node);
                 };
         try {
-            Files.writeString(configFile, originalConfig + "\nbelay.qemu.system = \"" + qemu + "\"\n");
+            Files.writeString(
+                    configFile, originalConfig + "\nbelay.qemu.system = \"" + qemu + "\"\n");
             restartNode(node);
             return override;
         } catch (AssertionError | RuntimeException e) {

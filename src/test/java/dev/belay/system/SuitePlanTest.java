@@ -32,7 +32,8 @@ class SuitePlanTest {
                     "(?ms)^ *(@(?:Tag|Test|ParameterizedTest)\\b.*?)^(?:class| +void) (\\w+)");
 
     private static final Pattern TAG = Pattern.compile("@Tag\\(\"(\\w+)\"\\)");
-    private static final Pattern TEST_ANNOTATION = Pattern.compile("@(Parameterized|Repeated)?Test\\b");
+    private static final Pattern TEST_ANNOTATION =
+            Pattern.compile("@(Parameterized|Repeated)?Test\\b");
     private static final Pattern SUPERCLASS =
             Pattern.compile("(?m)^(?:abstract )?class \\w+ extends (\\w+)");
 
@@ -126,7 +127,9 @@ class SuitePlanTest {
         var source = Files.readString(file);
         var superclass = SUPERCLASS.matcher(source);
         return TEST_ANNOTATION.matcher(source).results().count()
-                + (superclass.find() ? countTests(file.resolveSibling(superclass.group(1) + ".java")) : 0);
+                + (superclass.find()
+                        ? countTests(file.resolveSibling(superclass.group(1) + ".java"))
+                        : 0);
     }
 
     @Test

@@ -154,7 +154,8 @@ class TunnelTest {
 
         assertThat(runIpRule(node, "del", "pref", "7354")).isEmpty();
 
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> runIpRule(node, "show").contains("7354:"));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> runIpRule(node, "show").contains("7354:"));
     }
 
     private static String runIpRule(String node, String... args) throws IOException {

@@ -178,7 +178,9 @@ final class VmHistoryChecker implements AutoCloseable {
         replies.stream()
                 .sorted(Comparator.comparingLong(ProbeReply::receivedNanos))
                 .forEach(reply ->
-                        repliesByBoot.computeIfAbsent(reply.bootId, _ -> new ArrayList<>()).add(reply));
+                        repliesByBoot
+                                .computeIfAbsent(reply.bootId, _ -> new ArrayList<>())
+                                .add(reply));
         var violations = new ArrayList<String>();
         var boots = new ArrayList<>(repliesByBoot.values());
         for (int i = 1; i < boots.size(); i++) {

@@ -61,7 +61,9 @@ class VocabularyTest {
                         .forEach(term -> violations.add(file.getFileName() + ": " + term));
             }
         }
-        assertThat(violations).as("retired terms (see docs/glossary.md for the current ones)").isEmpty();
+        assertThat(violations)
+                .as("retired terms (see docs/glossary.md for the current ones)")
+                .isEmpty();
     }
 
     @Test

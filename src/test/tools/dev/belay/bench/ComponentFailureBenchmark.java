@@ -44,7 +44,11 @@ final class ComponentFailureBenchmark {
         private final boolean onPrimary;
         private final double targetMillis;
 
-        Scenario(String metricKeyPrefix, ComponentFault fault, boolean onPrimary, double targetMillis) {
+        Scenario(
+                String metricKeyPrefix,
+                ComponentFault fault,
+                boolean onPrimary,
+                double targetMillis) {
             this.metricKeyPrefix = metricKeyPrefix;
             this.fault = fault;
             this.onPrimary = onPrimary;

@@ -32,7 +32,8 @@ final class DiskBench implements Callable<Integer> {
             names = "--runs",
             paramLabel = "N",
             defaultValue = "3",
-            description = "Number of times to run each I/O measurement (default: ${DEFAULT-VALUE}).")
+            description =
+                    "Number of times to run each I/O measurement (default: ${DEFAULT-VALUE}).")
     private int runs;
 
     @Option(
@@ -47,7 +48,8 @@ final class DiskBench implements Callable<Integer> {
             paramLabel = "N",
             split = ",",
             defaultValue = "2,20",
-            description = "GiB of data on the VM's disk in each power-cut test (default: ${DEFAULT-VALUE}).")
+            description =
+                    "GiB of data on the VM's disk in each power-cut test (default: ${DEFAULT-VALUE}).")
     private List<Integer> sizesGib = List.of();
 
     @Option(

@@ -212,7 +212,8 @@ final class DiskGraphs implements AutoCloseable {
 
     private ObjectNode mirroredBlockNode(DiskSpec disk) {
         var quorumNode = PairQemuArguments.quorumNode(0, EPOCH, "");
-        quorumNode.putArray("children")
+        quorumNode
+                .putArray("children")
                 .add(blockNode(localDaemon, disk))
                 .add(blockNode(remoteDaemon, DISK));
         return quorumNode;

@@ -111,7 +111,9 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
             DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {
         var imageArguments = List.copyOf(graphs.imageArguments().values());
         var overheadSamples =
-                imageArguments.stream().map(imageArgument -> runBench(graphs, imageArgument, workload, 1)).toList();
+                imageArguments.stream()
+                        .map(imageArgument -> runBench(graphs, imageArgument, workload, 1))
+                        .toList();
         var previousRound =
                 imageArguments.stream()
                         .map(imageArgument ->
@@ -170,7 +172,8 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         return rounds.stream().mapToDouble(value).sorted().toArray()[rounds.size() / 2];
     }
 
-    private static Sample runBench(DiskGraphs graphs, String imageArgument, Workload workload, int requests) {
+    private static Sample runBench(
+            DiskGraphs graphs, String imageArgument, Workload workload, int requests) {
         graphs.renewLease();
         double initialDaemonCpuSeconds = graphs.daemonCpuSeconds();
         var script = "TIMEFORMAT='%3U %3S'; time \"$0\" bench -t none --pattern 7 -c $1 $2 \"$3\"";

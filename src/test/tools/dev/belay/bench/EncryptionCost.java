@@ -62,7 +62,9 @@ final class EncryptionCost {
                     Metric.of("a mirrored write, readable", "ms", unencrypted.writeLatencies()),
                     Metric.of("... encrypted", "ms", encrypted.writeLatencies()),
                     Metric.of(
-                            "pause for a checkpoint, readable", "ms", unencrypted.checkpointPauses()),
+                            "pause for a checkpoint, readable",
+                            "ms",
+                            unencrypted.checkpointPauses()),
                     Metric.of("... encrypted", "ms", encrypted.checkpointPauses()),
                     Metric.of(
                             "longest wait at a power cut, readable",

@@ -141,7 +141,9 @@ public enum EsxiSnapshotFormat {
                             DIRECTORY_OFFSET + tableIndex * entryBytes,
                             (tablesOffset + tableIndex * ENTRIES_PER_TABLE * entryBytes)
                                     / SECTOR_BYTES);
-                    for (int grainInBlock = 0; grainInBlock < BLOCK_BYTES / grainBytes; grainInBlock++) {
+                    for (int grainInBlock = 0;
+                            grainInBlock < BLOCK_BYTES / grainBytes;
+                            grainInBlock++) {
                         metadata.putInt(
                                 tablesOffset + (grainIndex + grainInBlock) * entryBytes,
                                 (int)

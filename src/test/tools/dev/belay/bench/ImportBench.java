@@ -32,7 +32,10 @@ import picocli.CommandLine.Option;
 final class ImportBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofHours(1);
 
-    @Option(names = "--gib", description = "Size of the test disk in GiB. It is filled with random data. Default: 10")
+    @Option(
+            names = "--gib",
+            description =
+                    "Size of the test disk in GiB. It is filled with random data. Default: 10")
     private int gib = 10;
 
     @Option(names = "--runs", description = "Number of runs. Default: 3")
@@ -40,7 +43,8 @@ final class ImportBench implements Callable<Integer> {
 
     @Option(
             names = "--snapshot",
-            description = "Instead, compare the import of a VMware disk with and without a snapshot")
+            description =
+                    "Instead, compare the import of a VMware disk with and without a snapshot")
     private boolean comparesSnapshot;
 
     @Override

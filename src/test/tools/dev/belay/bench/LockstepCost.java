@@ -61,8 +61,8 @@ final class LockstepCost {
     /**
      * The parameters of a benchmark run.
      *
-     * @param measurementDuration the duration of a single measurement; each checkpoint interval needs eight
-     *     measurements
+     * @param measurementDuration the duration of a single measurement; each checkpoint interval
+     *     needs eight measurements
      */
     record Plan(
             int runs,
@@ -115,12 +115,16 @@ final class LockstepCost {
             var standaloneSamples = new EnumMap<ReplyKind, Sample>(ReplyKind.class);
             for (var replyKind : ReplyKind.values()) {
                 standaloneSamples.put(
-                        replyKind, measureSample(BareColo.GUEST_ADDRESS, replyKind, plan.measurementDuration()));
+                        replyKind,
+                        measureSample(
+                                BareColo.GUEST_ADDRESS, replyKind, plan.measurementDuration()));
             }
             bareQemu.enterLockstep();
             for (var replyKind : ReplyKind.values()) {
                 var initialTotals = bareQemu.checkpointTotals();
-                var lockstepSample = measureSample(BareColo.GUEST_ADDRESS, replyKind, plan.measurementDuration());
+                var lockstepSample =
+                        measureSample(
+                                BareColo.GUEST_ADDRESS, replyKind, plan.measurementDuration());
                 rows.add(
                         new Row(
                                 replyKind,
@@ -178,7 +182,8 @@ final class LockstepCost {
         for (var replyKind : ReplyKind.values()) {
             var initialTotals = CheckpointTotals.read(testbed);
             lockstepSamples.put(
-                    replyKind, measureSample(testbed.guestAddress(), replyKind, plan.measurementDuration()));
+                    replyKind,
+                    measureSample(testbed.guestAddress(), replyKind, plan.measurementDuration()));
             checkpoints.put(replyKind, CheckpointTotals.readSince(initialTotals, testbed));
         }
         testbed.leaveLockstep();
@@ -189,7 +194,8 @@ final class LockstepCost {
                     new Row(
                             replyKind,
                             interval.label(),
-                            measureSample(testbed.guestAddress(), replyKind, plan.measurementDuration()),
+                            measureSample(
+                                    testbed.guestAddress(), replyKind, plan.measurementDuration()),
                             getOrThrow(lockstepSamples, replyKind),
                             getOrThrow(checkpoints, replyKind));
             results.add(row);

@@ -108,7 +108,9 @@ final class LockstepFailoverBenchmark {
                         Run::resyncStall,
                         RESYNC_STALL_TARGET_MILLIS),
                 errorCountMetric(
-                        "replies wrong, lost or twice, of " + replyCount, "replies", wrongReplyCount),
+                        "replies wrong, lost or twice, of " + replyCount,
+                        "replies",
+                        wrongReplyCount),
                 errorCountMetric(
                         "acknowledged disk lines lost, of "
                                 + diskLineCounts.acknowledged()

@@ -33,7 +33,8 @@ enum LockstepFault {
         }
     },
     /** The server is cut off from the cluster network, but keeps running the VM. */
-    NETWORK_PARTITION("cluster network of the primary's server cut", Targets.IF_DETECTED_BY_TIMEOUT) {
+    NETWORK_PARTITION(
+            "cluster network of the primary's server cut", Targets.IF_DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             var faultTime = Instant.now();

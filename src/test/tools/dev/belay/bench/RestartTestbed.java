@@ -73,7 +73,9 @@ final class RestartTestbed implements AutoCloseable {
 
     void deleteVm() {
         lab.delete("/api/v1/vms/" + VM_NAME + "?force=true");
-        await("the VM to be deleted", () -> vmJson().isEmpty() && lab.qemuProcesses(VM_NAME).isEmpty());
+        await(
+                "the VM to be deleted",
+                () -> vmJson().isEmpty() && lab.qemuProcesses(VM_NAME).isEmpty());
     }
 
     Optional<JsonNode> vmJson() {

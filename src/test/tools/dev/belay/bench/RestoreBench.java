@@ -33,7 +33,9 @@ final class RestoreBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofHours(1);
     private static final int PAGE_BYTES = 4096;
 
-    @Option(names = "--gib", description = "Size of the test disk in GiB, all filled with data. Default: 20")
+    @Option(
+            names = "--gib",
+            description = "Size of the test disk in GiB, all filled with data. Default: 20")
     private int gib = 20;
 
     @Option(names = "--runs", description = "Number of restores to measure. Default: 1")

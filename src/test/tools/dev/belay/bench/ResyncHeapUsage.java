@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  * Measures the nodes' heap usage while the disk mirrors of many VMs are resynchronized at once.
  * Each resync compares the checksums of two sparse 64 GiB disk copies. Each heap value is the
  * maximum over both servers.
+ *
  * @param idleMib the usage after a full garbage collection, before the resyncs
  * @param peakMib the highest usage during the resyncs, including garbage
  */

@@ -139,7 +139,10 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         awaitProtected(testbed);
         long protectedNanos = System.nanoTime();
         return new ResyncTime(
-                role, gib, (protectedNanos - poweredOnNanos) / 1e9, (protectedNanos - syncStartNanos) / 1e9);
+                role,
+                gib,
+                (protectedNanos - poweredOnNanos) / 1e9,
+                (protectedNanos - syncStartNanos) / 1e9);
     }
 
     /**

@@ -15,8 +15,7 @@ final class ScaleMetrics {
     /** The time allowed for choosing new servers for all VMs of a failed server. */
     private static final double PLACEMENT_TARGET_MILLIS = 1000;
 
-    private record MetricDefinition(
-            String key, String unit, ToDoubleFunction<Costs> value) {}
+    private record MetricDefinition(String key, String unit, ToDoubleFunction<Costs> value) {}
 
     private static final List<MetricDefinition> DEFINITIONS =
             List.of(

@@ -49,6 +49,12 @@ final class SnapshotImportBench {
             }
         }
         return ColumnFormatter.formatTable(
-                1, List.of("snapshot", "without snapshot (s)", "with snapshot (s)", "ratio (target 2)"), rows);
+                1,
+                List.of(
+                        "snapshot",
+                        "without snapshot (s)",
+                        "with snapshot (s)",
+                        "ratio (target 2)"),
+                rows);
     }
 }

@@ -226,7 +226,8 @@ final class VoterLab implements AutoCloseable {
         var recentRequests =
                 completedRequests().stream()
                         .filter(request -> request.voter().equals(voter))
-                        .filter(request -> request.sentAtNanos() + request.latencyNanos() > sinceNanos)
+                        .filter(request ->
+                                request.sentAtNanos() + request.latencyNanos() > sinceNanos)
                         .toList();
         // At least a third of the expected number of renewals must have completed.
         return recentRequests.size()

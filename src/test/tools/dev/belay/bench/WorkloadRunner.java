@@ -71,7 +71,8 @@ final class WorkloadRunner {
         WorkloadRunner runner;
         try (var testbed =
                 LockstepTestbed.startWithCustomVm(lab -> {
-                    guestHolder.add(DebianGuest.create(lab, RestartTestbed.VM_NAME, plan.progress()));
+                    guestHolder.add(
+                            DebianGuest.create(lab, RestartTestbed.VM_NAME, plan.progress()));
                     return guestHolder.getFirst().address();
                 })) {
             runner = new WorkloadRunner(plan, testbed, guestHolder.getFirst());
@@ -240,7 +241,10 @@ final class WorkloadRunner {
         var initialTotals = CheckpointTotals.read(testbed);
         var sample =
                 ConcurrentClients.measure(
-                        guest, benchmarkCase.workload(), benchmarkCase.clientCount(), plan.measurementTime());
+                        guest,
+                        benchmarkCase.workload(),
+                        benchmarkCase.clientCount(),
+                        plan.measurementTime());
         var checkpoints = CheckpointTotals.readSince(initialTotals, testbed);
         var row =
                 new Row(

@@ -128,7 +128,14 @@ final class ArpProber implements AutoCloseable {
     }
 
     private static byte[] macForProbe(long sequenceNumber) {
-        return new byte[] {0x02, (byte) 0xbe, 0x1a, (byte) (sequenceNumber >> 16), (byte) (sequenceNumber >> 8), (byte) sequenceNumber};
+        return new byte[] {
+            0x02,
+            (byte) 0xbe,
+            0x1a,
+            (byte) (sequenceNumber >> 16),
+            (byte) (sequenceNumber >> 8),
+            (byte) sequenceNumber
+        };
     }
 
     private void recordReply(byte[] frame) {

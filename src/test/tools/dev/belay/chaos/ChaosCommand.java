@@ -99,7 +99,8 @@ public final class ChaosCommand implements Callable<Integer> {
             names = "--only",
             paramLabel = "<fault>",
             split = ",",
-            description = "Inject only these faults, such as power,join. The names are those in a run's history file.")
+            description =
+                    "Inject only these faults, such as power,join. The names are those in a run's history file.")
     private List<String> selectedFaults = List.of();
 
     @Option(

@@ -241,7 +241,9 @@ final class ChaosRun {
                             readTimeout,
                             // Reenter the namespace for every connection, because a power cut
                             // replaces the server's namespace.
-                            () -> location.equals("outside") || cluster.tryEnterNetworkOf(location)));
+                            () ->
+                                    location.equals("outside")
+                                            || cluster.tryEnterNetworkOf(location)));
         }
 
         private boolean isAtRestartLevel(Guest guest) {

@@ -56,8 +56,9 @@ final class DiskActions {
     /**
      * Takes a snapshot, lets the guest write, and reverts to the snapshot. Each stage is recorded,
      * so that the check for lost writes can ignore the writes that the revert discards.
+     *
      * @return an action that records the last stage ("over"), or throws if the revert may still be
-     * in progress
+     *     in progress
      */
     TargetCluster.Action snapshotAndRevert(String vm) {
         if (!revertingVms.add(vm)) {
@@ -96,7 +97,8 @@ final class DiskActions {
     private void postAndAwait(String vmPath) {
         var lastLine = send("POST", vmPath, "").lines().reduce("", (_, line) -> line);
         if (!lastLine.contains("\"done\":true")) {
-            throw new LabException("the operation did not complete; its last progress line was: " + lastLine);
+            throw new LabException(
+                    "the operation did not complete; its last progress line was: " + lastLine);
         }
     }
 

@@ -150,13 +150,16 @@ final class FailureTimeline {
                     continue;
                 }
                 var tokens = line.split(" ", 2);
-                var lineTime = parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
+                var lineTime =
+                        parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
                 latestTime = lineTime.orElse(latestTime);
                 entries.add(
                         new Entry(
                                 latestTime,
                                 node,
-                                lineTime.isPresent() && tokens.length > 1 ? tokens[1].strip() : line));
+                                lineTime.isPresent() && tokens.length > 1
+                                        ? tokens[1].strip()
+                                        : line));
             }
         }
     }

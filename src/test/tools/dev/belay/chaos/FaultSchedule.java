@@ -38,6 +38,7 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
 
     /**
      * One scheduled fault.
+     *
      * @param delay the time from the start of the round until the fault is injected
      * @param duration the time until the fault is undone
      */

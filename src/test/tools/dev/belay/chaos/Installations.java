@@ -60,6 +60,7 @@ final class Installations implements AutoCloseable {
 
     /**
      * Runs {@code belay update} on a node to switch it to the other version.
+     *
      * @throws LabException if the command fails or a VM does not regain its protection
      */
     void switchVersion(Lab lab, String node) {

@@ -47,10 +47,11 @@ final class DiskCopyModel {
 
     /**
      * One server's copy of a disk.
+     *
      * @param guestView the contents that the guest sees
      * @param base the contents without the overlay. During lockstep, a secondary's {@code base}
-     * receives writes before its {@code guestView}. After a takeover, only {@code guestView}
-     * receives them until the overlay is merged.
+     *     receives writes before its {@code guestView}. After a takeover, only {@code guestView}
+     *     receives them until the overlay is merged.
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 

@@ -69,12 +69,14 @@ final class EntityRuntime {
             var context =
                     new VmDecisionContext(
                             world.wallTime(), world.nodeName(entity.node), world.view);
-            switch (VmStateMachine.decide(state, context, overstateProofIfRuleDisabled((VmInput) input))) {
+            switch (VmStateMachine.decide(
+                    state, context, overstateProofIfRuleDisabled((VmInput) input))) {
                 case Decision.Accepted<VmEvent, VmAction>(var events, var actions) ->
                         persistAndAct(entity, input, List.copyOf(events), actions, outcome);
                 case Decision.Ignored<VmEvent, VmAction> _ -> {}
                 case Decision.Rejected<VmEvent, VmAction>(_, var reason) ->
-                        world.trace(() -> world.entityName(entity.entityId) + ": rejected: " + reason);
+                        world.trace(
+                                () -> world.entityName(entity.entityId) + ": rejected: " + reason);
             }
         } else {
             var state = (ServerState) entity.state;
@@ -523,7 +525,8 @@ final class EntityRuntime {
             if (isDiskFailure) {
                 new PairModel(world, server).onDiskFailure(qemu);
             }
-            server.pendingWork.add(new PendingWork.NotifyReplica(problemInput(qemu, isDiskFailure)));
+            server.pendingWork.add(
+                    new PendingWork.NotifyReplica(problemInput(qemu, isDiskFailure)));
         }
     }
 

@@ -193,7 +193,8 @@ final class HypervisorModel {
             case PendingWork.GoSolo goSolo -> new PairModel(world, server).goSolo(goSolo, outcome);
             case PendingWork.BorrowDisks borrowDisks ->
                     new PairModel(world, server).borrowMirrorDisks(borrowDisks, outcome);
-            case PendingWork.UndoSync undoSync -> new PairModel(world, server).undoSync(undoSync, outcome);
+            case PendingWork.UndoSync undoSync ->
+                    new PairModel(world, server).undoSync(undoSync, outcome);
         }
     }
 

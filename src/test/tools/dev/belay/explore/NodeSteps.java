@@ -27,12 +27,17 @@ final class NodeSteps {
         int targetIndex = step.a();
         return switch (step.verb()) {
             case CRASH ->
-                    world.jvmStates[targetIndex] != JvmState.DOWN && world.hasPower(targetIndex) && crash(targetIndex);
+                    world.jvmStates[targetIndex] != JvmState.DOWN
+                            && world.hasPower(targetIndex)
+                            && crash(targetIndex);
             case START ->
-                    world.jvmStates[targetIndex] == JvmState.DOWN && world.hasPower(targetIndex) && start(targetIndex);
+                    world.jvmStates[targetIndex] == JvmState.DOWN
+                            && world.hasPower(targetIndex)
+                            && start(targetIndex);
             case FREEZE -> changeJvmState(targetIndex, JvmState.UP, JvmState.PAUSED);
             case THAW -> changeJvmState(targetIndex, JvmState.PAUSED, JvmState.UP);
-            case POWER_OFF -> world.servers[targetIndex].poweredOn && powerOff(world.servers[targetIndex]);
+            case POWER_OFF ->
+                    world.servers[targetIndex].poweredOn && powerOff(world.servers[targetIndex]);
             case POWER_ON -> {
                 if (world.servers[targetIndex].poweredOn) {
                     yield false;

@@ -221,7 +221,9 @@ final class PairModel {
         } else if (outcome == 1 || leaseExpiry <= localServer.clock(world)) {
             report(new ReplicaInput.StartFailed(replicaId, "simulated failure", true, true));
         } else if (localServer.hypervisor.hasNewerEpoch(replicaId)) {
-            report(new ReplicaInput.StartFailed(replicaId, "a replica with a newer epoch exists", true, false));
+            report(
+                    new ReplicaInput.StartFailed(
+                            replicaId, "a replica with a newer epoch exists", true, false));
         } else {
             localServer.hypervisor.killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
             if (world.config.hasPairs()
@@ -229,7 +231,9 @@ final class PairModel {
                             localServer.index,
                             world.config.vmIndex(replicaId.vm()),
                             replicaId.epoch())) {
-                report(new ReplicaInput.StartFailed(replicaId, "the disks are already synced", true, true));
+                report(
+                        new ReplicaInput.StartFailed(
+                                replicaId, "the disks are already synced", true, true));
                 return;
             }
             var role = PendingWork.initialTargetRole(work.purpose(), work.primary());
@@ -285,7 +289,10 @@ final class PairModel {
                         ? new ReplicaInput.SyncCompleted(
                                 work.replicaId(), work.secondary(), List.of())
                         : new ReplicaInput.SyncFailed(
-                                work.replicaId(), work.secondary(), "the sync was interrupted", true));
+                                work.replicaId(),
+                                work.secondary(),
+                                "the sync was interrupted",
+                                true));
     }
 
     /**
@@ -437,14 +444,18 @@ final class PairModel {
      *
      * @param updatedQemu the replica's new state, or null to leave it unchanged
      */
-    private void failSync(PendingWork.Sync work, @Nullable QemuModel updatedQemu, boolean rolledBack) {
+    private void failSync(
+            PendingWork.Sync work, @Nullable QemuModel updatedQemu, boolean rolledBack) {
         localServer.pendingWork.remove(work);
         if (updatedQemu != null) {
             updateQemu(updatedQemu);
         }
         report(
                 new ReplicaInput.SyncFailed(
-                        work.replicaId(), work.secondary(), "the sync was interrupted", rolledBack));
+                        work.replicaId(),
+                        work.secondary(),
+                        "the sync was interrupted",
+                        rolledBack));
     }
 
     /** Switches the guest from the local disk to its mirror. */
@@ -619,7 +630,8 @@ final class PairModel {
         }
         report(
                 new ReplicaInput.ProblemDetected(
-                        replicaId, new VmInput.PeerLost(replicaId, peer, "the peer is unreachable")));
+                        replicaId,
+                        new VmInput.PeerLost(replicaId, peer, "the peer is unreachable")));
     }
 
     private void updateQemu(QemuModel qemu) {

@@ -292,7 +292,8 @@ final class RandomWalk {
         int index = random.nextInt(server.pendingWork.size());
         int outcome = random.nextInt(6 * faultRarity) == 0 ? 1 + random.nextInt(2) : 0;
         var work = server.pendingWork.get(index);
-        if (work instanceof PendingWork.NotifyReplica || (outcome == 2 && !work.canFailPartially())) {
+        if (work instanceof PendingWork.NotifyReplica
+                || (outcome == 2 && !work.canFailPartially())) {
             outcome = work instanceof PendingWork.NotifyReplica ? 0 : 1;
         }
         return stepOf(Verb.COMPLETE_OPERATION, server.index, index, outcome);

@@ -440,7 +440,8 @@ final class ServerModel {
                 boolean isCleanup = state.phase() instanceof ReplicaState.CleaningUp;
                 if (isCleanup && !config.isEnabled(Rule.TERMINATE_FAILED_STARTS)) {
                     pendingWork.add(
-                            new PendingWork.NotifyReplica(new ReplicaInput.StopCompleted(replicaId)));
+                            new PendingWork.NotifyReplica(
+                                    new ReplicaInput.StopCompleted(replicaId)));
                 } else {
                     pendingWork.add(new PendingWork.Terminate(replicaId, isCleanup));
                 }
@@ -468,7 +469,10 @@ final class ServerModel {
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
                     sendToVmEntity(world, vm, new VmInput.DisksGrown(replicaId, disks));
             case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
-                    sendToVmEntity(world, vm, new VmInput.SwitchoverReady(replicaId, secondary, userRequested));
+                    sendToVmEntity(
+                            world,
+                            vm,
+                            new VmInput.SwitchoverReady(replicaId, secondary, userRequested));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
                 var qemu = hypervisor.find(replicaId);
                 if (qemu != null
@@ -490,7 +494,8 @@ final class ServerModel {
             hypervisor.unreportedExits.add(replicaId);
         } else {
             pendingWork.add(
-                    new PendingWork.NotifyReplica(new ReplicaInput.Exited(replicaId, cause, "it ended")));
+                    new PendingWork.NotifyReplica(
+                            new ReplicaInput.Exited(replicaId, cause, "it ended")));
         }
     }
 

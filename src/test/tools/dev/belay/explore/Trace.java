@@ -10,6 +10,7 @@ import java.util.function.Consumer;
  * A replayable simulation run. Its text form is a configuration header followed by the steps, all
  * separated by semicolons or newlines. A step is a {@link Step.Verb} with up to three numeric
  * arguments: a, b and c. Node 0 is the witness, so server {@code i} is node {@code i + 1}.
+ *
  * @param checksLiveness whether every VM must be in its desired state after the last step
  */
 record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
@@ -152,7 +153,8 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                 var envelope = world.findEnvelope(step.a());
                 yield envelope == null ? "" : "   # " + describe(world, envelope.message());
             }
-            case FIRE_TIMER, RETRY, STOP, RECOVER -> "   # " + world.entityName(world.entityId(step.a()));
+            case FIRE_TIMER, RETRY, STOP, RECOVER ->
+                    "   # " + world.entityName(world.entityId(step.a()));
             case ENTER_MAINTENANCE,
                     EXIT_MAINTENANCE,
                     END_QUARANTINE,

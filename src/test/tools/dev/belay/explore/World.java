@@ -191,7 +191,6 @@ final class World {
         return new World(this);
     }
 
-
     String nodeName(int node) {
         return node == 0 ? "witness" : config.servers().get(node - 1).value();
     }
@@ -276,7 +275,6 @@ final class World {
         return wallClockJumps ? START_TIME.plusSeconds(now / 2 + jump) : START_TIME;
     }
 
-
     /** Sends a message, unless the network is full or an equal message is in flight. */
     void send(int from, Message message) {
         if (messagesInFlight.size() >= maxMessages) {
@@ -331,7 +329,6 @@ final class World {
                 && !areNodesSeparated(from, entity.node)
                 && (entity.node == from || (!inboundCut[entity.node] && !outboundCut[from]));
     }
-
 
     EntityId entityId(int entityIndex) {
         int vmCount = config.vms().size();
@@ -462,7 +459,6 @@ final class World {
         }
         return false;
     }
-
 
     void trace(Supplier<String> message) {
         if (traceLog != null) {

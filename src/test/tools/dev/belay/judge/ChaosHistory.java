@@ -204,7 +204,8 @@ record ChaosHistory(
                                                 entry.field("protection"),
                                                 entry.optionalField("on").orElse("")));
                 case "line" ->
-                        diskDumps.computeIfAbsent(diskCopyOf(entry), _ -> new TreeMap<>())
+                        diskDumps
+                                .computeIfAbsent(diskCopyOf(entry), _ -> new TreeMap<>())
                                 .put(entry.longField("n"), entry.field("text"));
                 case "file" -> diskDumps.put(diskCopyOf(entry), new TreeMap<>());
                 case "whole" -> fullyReadDisks.add(diskCopyOf(entry));

@@ -10,8 +10,8 @@ import java.util.stream.Collectors;
  * Checks that clients stay connected to a protected VM while at most one node is faulty.
  *
  * <p>The VM's protection level determines which faults it must survive. Every level covers {@link
- * #ALWAYS_SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the VM.
- * Level {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all node faults. No
+ * #ALWAYS_SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the
+ * VM. Level {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all node faults. No
  * level covers a disruption of the VM itself, such as a stop command.
  */
 final class ConnectionsSurviveRule implements HistoryRule {

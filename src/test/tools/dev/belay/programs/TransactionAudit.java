@@ -12,9 +12,10 @@ import java.util.Map;
 /**
  * Compares the transactions that a PostgreSQL database in a test guest acknowledged with those that
  * it stored.
+ *
  * @param unexpected the number of stored transactions that no client sent
  * @param tableTotals the sum of the amounts in each of pgbench's four tables; all four sums must be
- * equal
+ *     equal
  */
 public record TransactionAudit(
         long acknowledged, long missing, long duplicated, long unexpected, List<Long> tableTotals) {

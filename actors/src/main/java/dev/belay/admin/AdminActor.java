@@ -124,12 +124,14 @@ public final class AdminActor {
             case ForwardToSingleton<?, ?>(var singleton, var request)
                     when isMemberListAtFirstVersion(singleton)
                             || checkVersionOrReject(request.input(), request.replyTo()) ->
-                    sharding.entityRefFor(SingletonEntity.typeKey(singleton.region()), singleton.id())
+                    sharding.entityRefFor(
+                                    SingletonEntity.typeKey(singleton.region()), singleton.id())
                             .tell(request);
             case ForwardToVm _,
                     ForwardToServer _,
                     ForwardToCluster _,
-                    ForwardToSingleton<?, ?> _ -> {} // The version check has already sent a rejection.
+                    ForwardToSingleton<?, ?>
+                            _ -> {} // The version check has already sent a rejection.
             case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
                             .tell(new VmEntity.GetState(replyTo));

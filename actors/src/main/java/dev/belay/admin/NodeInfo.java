@@ -9,21 +9,22 @@ import java.util.Optional;
 
 /**
  * The status of a cluster node, as observed by the local node.
+ *
  * @param role {@code server} (runs VMs) or {@code witness} (only votes)
  * @param state {@code up}, {@code maintenance}, {@code quarantined}, {@code unreachable}, {@code
- * frozen} (fencing is suspended), {@code out-of-reach} (unreachable, and hosting only lockstep VMs
- * whose other server is unreachable too), {@code fencing}, {@code fenced} or {@code absent}
- * (configured but never joined)
+ *     frozen} (fencing is suspended), {@code out-of-reach} (unreachable, and hosting only lockstep
+ *     VMs whose other server is unreachable too), {@code fencing}, {@code fenced} or {@code absent}
+ *     (configured but never joined)
  * @param server the server's state in the cluster log; empty for a witness and for a server that
- * was never admitted
+ *     was never admitted
  * @param clockAhead how far the node's clock is ahead of the local clock (negative if behind);
- * empty if negligible or unknown
+ *     empty if negligible or unknown
  * @param allowsAnonymousAccess whether the node's API accepts requests without a token; empty if
- * unknown
+ *     unknown
  * @param cutOffFrom the peers to which the node's direct link is down in at least one direction.
- * Other nodes still reach both the node and these peers
+ *     Other nodes still reach both the node and these peers
  * @param fenceAgentError the reason why the node's fence agent would fail if the local node called
- * it now; empty if there is no agent or no known problem
+ *     it now; empty if there is no agent or no known problem
  */
 public record NodeInfo(
         ServerName name,

@@ -26,6 +26,7 @@ public final class CoordinatorAllocationStrategy
         extends ShardCoordinator.AbstractShardAllocationStrategy {
     /**
      * The facts that determine an entity's placement.
+     *
      * @param servers the server that the entity manages, or its VM's servers with the primary first
      * @param idle whether the entity has no pending action and may therefore be relocated
      */
@@ -43,6 +44,7 @@ public final class CoordinatorAllocationStrategy
 
     /**
      * Creates the strategy.
+     *
      * @param entityLookup looks up an entity by shard ID, which normally equals the entity ID
      */
     public CoordinatorAllocationStrategy(

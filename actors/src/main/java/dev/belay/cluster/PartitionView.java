@@ -58,9 +58,10 @@ public final class PartitionView {
 
     /**
      * Returns whether a node should remain a member even though some nodes cannot reach it.
+     *
      * @param isDowningOtherNode whether another node is being downed. If so, of two nodes that
-     * cannot reach each other, the node with the higher address is downed too. Pekko removes a
-     * downed node only when all remaining members agree, which a broken link prevents.
+     *     cannot reach each other, the node with the higher address is downed too. Pekko removes a
+     *     downed node only when all remaining members agree, which a broken link prevents.
      */
     boolean shouldSpareFromDowning(UniqueAddress node, boolean isDowningOtherNode) {
         return isReachedByMajoritySide(node)

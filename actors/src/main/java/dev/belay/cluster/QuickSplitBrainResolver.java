@@ -162,7 +162,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                     !reconnectingNodes.isEmpty()
                             && decision != DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$;
             if (mustPostpone && !wasPostponing) {
-                log().info("not downing any node yet, because these nodes are responding again: {}", reconnectingNodes);
+                log().info(
+                                "not downing any node yet, because these nodes are responding again: {}",
+                                reconnectingNodes);
             }
             wasPostponing = mustPostpone;
             return mustPostpone;

@@ -42,6 +42,7 @@ public final class ReconnectingServers extends Setup {
 
     /**
      * Records a probe's result, which is {@code SILENT} if there was no response.
+     *
      * @param runId identifies the responding process, if any
      * @param now monotonic time
      */

@@ -17,7 +17,8 @@ import java.util.Optional;
  *
  * @param predecessorEpoch the latest epoch of an earlier VM with this name. Files from that epoch
  *     or before belong to this VM only if it inherited them
- * @param hasVmRun whether the guest has definitely run, in which case a missing disk means data loss
+ * @param hasVmRun whether the guest has definitely run, in which case a missing disk means data
+ *     loss
  * @param inheritedEpochs the epochs of earlier VMs whose disks this VM inherited
  * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
  *     if they are missing

@@ -10,8 +10,8 @@ import java.time.Instant;
 public record FencingProof(Kind kind, String detail, Instant at) {
     public enum Kind {
         /**
-         * The cluster stopped renewing the server's lease, and then waited for it to expire
-         * (safety rule 13).
+         * The cluster stopped renewing the server's lease, and then waited for it to expire (safety
+         * rule 13).
          */
         LEASE,
         /** A fence agent powered the server off and confirmed that it is off (safety rule 15). */

@@ -165,7 +165,8 @@ public sealed interface VmAction {
 
     /**
      * Instructs the primary to take a checkpoint before a planned handover, so that the secondary
-     * has the latest state. The reply is {@link VmInput.SwitchoverReady}, even if the checkpoint fails.
+     * has the latest state. The reply is {@link VmInput.SwitchoverReady}, even if the checkpoint
+     * fails.
      */
     record ForceCheckpoint(
             ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
@@ -188,8 +189,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * Schedules {@link VmInput.SwitchoverReady} as a fallback, in case the primary's server does not send
-     * that input in time.
+     * Schedules {@link VmInput.SwitchoverReady} as a fallback, in case the primary's server does
+     * not send that input in time.
      */
     record ScheduleHandOver(
             Duration timeout, ReplicaId primary, ReplicaId secondary, boolean userRequested)

@@ -234,7 +234,8 @@ public sealed interface VmInput {
      * @param userRequested true if a user requested the switchover; false if the primary's server
      *     is being evacuated
      */
-    @WireName("HandOver") record SwitchoverReady(
+    @WireName("HandOver")
+    record SwitchoverReady(
             ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
             implements PairNotification {}
 
@@ -242,7 +243,8 @@ public sealed interface VmInput {
      * The pair has split. The winner (the replica that was chosen to continue) now runs alone, or
      * "solo", with its network output unblocked.
      */
-    @WireName("SoloDone") record SoloStarted(ReplicaId winner, ReplicaId loser, List<Timing> timings)
+    @WireName("SoloDone")
+    record SoloStarted(ReplicaId winner, ReplicaId loser, List<Timing> timings)
             implements PairNotification {
         public SoloStarted {
             timings = List.copyOf(timings);
@@ -255,7 +257,8 @@ public sealed interface VmInput {
      *
      * @param diskLender the migration target: a mirror whose disks the guest was already using
      */
-    @WireName("GuestSent") record GuestMemorySent(ReplicaId primary, @WireName("lender") ReplicaId diskLender)
+    @WireName("GuestSent")
+    record GuestMemorySent(ReplicaId primary, @WireName("lender") ReplicaId diskLender)
             implements PairNotification {}
 
     /** A server reports that it runs this replica, which may be obsolete. */

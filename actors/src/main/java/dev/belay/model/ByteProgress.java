@@ -15,7 +15,9 @@ public record ByteProgress(long doneBytes, long totalBytes) {
      * Returns a text such as "512.0 MiB of 20.0 GiB". A total of 0 means unknown and is omitted.
      */
     public String text() {
-        return totalBytes == 0 ? formatSize(doneBytes) : formatSize(doneBytes) + " of " + formatSize(totalBytes);
+        return totalBytes == 0
+                ? formatSize(doneBytes)
+                : formatSize(doneBytes) + " of " + formatSize(totalBytes);
     }
 
     private static String formatSize(long bytes) {

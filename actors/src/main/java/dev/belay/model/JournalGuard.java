@@ -2,8 +2,8 @@ package dev.belay.model;
 
 /**
  * Checks or changes a server's status when an event is stored. The journal (the cluster's
- * replicated event log) applies the guard and stores the event in one atomic step (safety rule 3). If
- * the guard is rejected, the event is not stored.
+ * replicated event log) applies the guard and stores the event in one atomic step (safety rule 3).
+ * If the guard is rejected, the event is not stored.
  *
  * <p>Each guard refers to an {@link Incarnation}, the generation number under which the server was
  * admitted to the cluster.

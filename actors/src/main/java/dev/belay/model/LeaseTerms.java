@@ -12,8 +12,9 @@ import java.time.Duration;
  * <p>The two replicas of a lockstep VM can keep running after their leases expire. Each replica
  * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
  * may run.
+ *
  * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
- * safety allowance
+ *     safety allowance
  */
 public record LeaseTerms(
         Duration duration, @WireName("renewal") Duration renewalInterval, Duration margin) {

@@ -56,10 +56,11 @@ public record PairAddress(
 
     /**
      * The secondary's TCP ports for one NIC.
+     *
      * @param mirror receives copies of the primary's incoming packets from QEMU's filter-mirror;
-     * unrelated to disk mirrors
+     *     unrelated to disk mirrors
      * @param compare provides the secondary's outgoing packets, which the primary compares with its
-     * own
+     *     own
      */
     public record NicPorts(int mirror, int compare) {}
 }

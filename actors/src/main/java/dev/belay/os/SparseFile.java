@@ -103,7 +103,8 @@ public final class SparseFile {
         }
     }
 
-    private static <T> T withOpenFile(Path file, int flags, FileOperation<T> operation) throws IOException {
+    private static <T> T withOpenFile(Path file, int flags, FileOperation<T> operation)
+            throws IOException {
         return KernelCall.run((arena, callState) -> {
             int descriptor =
                     (int)

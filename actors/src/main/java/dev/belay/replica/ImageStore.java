@@ -33,8 +33,9 @@ public interface ImageStore {
     /**
      * Removes files that belong to none of the {@code registeredImages} and have been unused for
      * some time.
+     *
      * @param referencedImages supplies the images that VM specifications refer to; called only if
-     * needed
+     *     needed
      * @return the images that are missing or incomplete on this server
      */
     List<ClusterImage> reconcile(

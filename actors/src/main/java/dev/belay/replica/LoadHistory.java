@@ -114,8 +114,7 @@ public final class LoadHistory {
                             reading.server(),
                             elapsedSeconds,
                             reading);
-                    reading
-                            .vms()
+                    reading.vms()
                             .forEach((vm, counters) ->
                                     Optional.ofNullable(previous.vms().get(vm))
                                             .filter(oldCounters ->

@@ -109,8 +109,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Asks {@code to} to vouch for {@code from}, so that {@code from} may run longer.
+     *
      * @param requestedAtNanos the send time on the sender's clock. The new deadline is this time
-     * plus the lease duration
+     *     plus the lease duration
      */
     public record DeadlineExtensionRequest(
             ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)

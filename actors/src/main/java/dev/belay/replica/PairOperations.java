@@ -132,8 +132,8 @@ public interface PairOperations {
 
     /**
      * Returns whether the local replica vouches for its peer, that is, confirms that the pair is
-     * intact (safety rule 14). The pair is intact if the replicas are connected and in lockstep, the
-     * journal records them as being in lockstep, and there is no sign that the peer has failed.
+     * intact (safety rule 14). The pair is intact if the replicas are connected and in lockstep,
+     * the journal records them as being in lockstep, and there is no sign that the peer has failed.
      * This method is thread-safe.
      */
     boolean vouchesFor(ReplicaId replica, ReplicaId peer);

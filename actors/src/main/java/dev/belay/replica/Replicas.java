@@ -29,8 +29,8 @@ public interface Replicas {
      * Starts a replica's storage daemon, watchdog and QEMU. The watchdog's deadline comes from the
      * latest lease grant. The stage completes when the guest's CPUs are running. If the replica is
      * already running, its status is returned. Any older replica of the VM on this server is killed
-     * first, and its disk exports are closed. A valid lease for the incarnation is required
-     * (safety rule 11).
+     * first, and its disk exports are closed. A valid lease for the incarnation is required (safety
+     * rule 11).
      *
      * @param diskHistory determines how mirrored disks are handled. They are created if the guest
      *     has never run; otherwise the start fails if a disk is missing. Disks that belong to an

@@ -51,8 +51,8 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     /**
      * The collaborators and settings of the actor.
      *
-     * @param maxRecoveryTime the longest time that a failed component must stay healthy before it is
-     *     trusted again
+     * @param maxRecoveryTime the longest time that a failed component must stay healthy before it
+     *     is trusted again
      * @param failoverCandidates supplies the VMs that might fail over to this server
      * @param findProblems returns the problems that prevent this server from running a VM; must be
      *     cheap

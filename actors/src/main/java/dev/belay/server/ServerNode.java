@@ -382,7 +382,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         } else {
             getContext()
                     .getLog()
-                    .info("ignoring incarnation {}, which was assigned to another process", admission);
+                    .info(
+                            "ignoring incarnation {}, which was assigned to another process",
+                            admission);
         }
     }
 

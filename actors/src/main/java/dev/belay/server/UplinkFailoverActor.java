@@ -51,8 +51,9 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     /**
      * Sent every second by a server that needs to route its guest traffic through the receiver.
+     *
      * @param requireGateway whether the receiver may accept only if it can reach the client
-     * network's gateway
+     *     network's gateway
      */
     public record RequestUplink(
             @WireName("detour") UplinkFailover failover,
@@ -208,7 +209,9 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                     .error("could not check for active uplink failovers; retrying", failure.get());
             getContext()
                     .scheduleOnce(
-                            dependencies.pollInterval(), getContext().getSelf(), new LoadFailovers());
+                            dependencies.pollInterval(),
+                            getContext().getSelf(),
+                            new LoadFailovers());
             return;
         }
         var existingLoans = new HashMap<UplinkFailover, Integer>();

@@ -354,7 +354,8 @@ public final class VmEntity
                             action,
                             timeout,
                             new TimerFired(
-                                    new VmInput.SwitchoverReady(primary, secondary, userRequested)));
+                                    new VmInput.SwitchoverReady(
+                                            primary, secondary, userRequested)));
             case VmAction.SchedulePriorityTimeout(var timeout, var epoch) ->
                     scheduleOnce(
                             action,

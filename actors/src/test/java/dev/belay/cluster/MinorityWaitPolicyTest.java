@@ -16,6 +16,7 @@ class MinorityWaitPolicyTest {
     /**
      * Polls the policy once per simulated second. The node hosts VMs and is on the minority side of
      * the Pekko cluster.
+     *
      * @param hasQuorum whether the node can nevertheless reach a Raft quorum
      */
     private boolean pollAndCheckWaiting(boolean hasQuorum, long seconds) {

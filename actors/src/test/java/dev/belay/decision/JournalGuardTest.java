@@ -20,12 +20,14 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests which guards each event carries, and which replica each command targets. A guard is a
- * precondition on a server's incarnation that the journal checks when it commits the event
- * (safety rule 3).
+ * precondition on a server's incarnation that the journal checks when it commits the event (safety
+ * rule 3).
  */
 class JournalGuardTest {
-    private static final JournalGuard ALPHA_MAY_RUN_VMS = new JournalGuard.Grants(ALPHA, INCARNATION_2);
-    private static final JournalGuard BETA_MAY_RUN_VMS = new JournalGuard.Grants(BETA, INCARNATION_1);
+    private static final JournalGuard ALPHA_MAY_RUN_VMS =
+            new JournalGuard.Grants(ALPHA, INCARNATION_2);
+    private static final JournalGuard BETA_MAY_RUN_VMS =
+            new JournalGuard.Grants(BETA, INCARNATION_1);
 
     @Test
     void grantEventsAreGuardedByIncarnationOfTargetServer() {

@@ -47,7 +47,8 @@ public final class ServerSideInvariants {
         var persistedEpochFloor = before.epochFloor();
         for (var command : transition.commands()) {
             switch (command) {
-                case ReplicaCommand.PersistEpochFloor(var epochFloor) -> persistedEpochFloor = epochFloor;
+                case ReplicaCommand.PersistEpochFloor(var epochFloor) ->
+                        persistedEpochFloor = epochFloor;
                 case ReplicaCommand.Launch(var replicaId, _, _) -> {
                     assertThat(receivedAction(input))
                             .as(description)

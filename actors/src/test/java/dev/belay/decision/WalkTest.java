@@ -134,7 +134,8 @@ class WalkTest {
                         transitions.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
     }
 
-    private static VmInput randomDiskJobOrUndoRevert(RandomGenerator random, VmState.Present state) {
+    private static VmInput randomDiskJobOrUndoRevert(
+            RandomGenerator random, VmState.Present state) {
         var vm = state.vm();
         if (state instanceof VmState.Stopped && !vm.diskHistory().orphanedDisks().isEmpty()) {
             return new VmInput.UndoRevert(

@@ -13,8 +13,9 @@ import java.util.Optional;
  * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). Belay may have
  * retained disks from an earlier adoption ("orphaned" disks). If they are newer than libvirt's
  * files, using those files would boot the VM from outdated data.
+ *
  * @param choice the user's choice: {@code original} for libvirt's files, {@code kept} for the
- * retained disks, or an epoch number to select one of several retained sets
+ *     retained disks, or an epoch number to select one of several retained sets
  */
 record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) {
     /** Returns the retained disks to use, or empty to use libvirt's files. This method blocks. */

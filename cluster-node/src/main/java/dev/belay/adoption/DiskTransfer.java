@@ -169,7 +169,10 @@ record DiskTransfer(LibvirtJobContext context) {
                 QemuImgCommand.convert(context.staging().settings())
                         .withLowPriority()
                         .withDirectWrites(DiskFiles.supportsDirectIo(to))
-                        .withoutSmallHoles(qemuImg().dataBytes(disk, pathOf(disk).toString()), size, to.toFile().getUsableSpace() - RESERVED_BYTES)
+                        .withoutSmallHoles(
+                                qemuImg().dataBytes(disk, pathOf(disk).toString()),
+                                size,
+                                to.toFile().getUsableSpace() - RESERVED_BYTES)
                         .withArgs("-f", disk.format(), "-O", format)
                         .withArgs(pathOf(disk).toString(), to.toString())
                         .toTool()

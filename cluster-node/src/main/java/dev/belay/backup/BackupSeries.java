@@ -188,7 +188,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 olderBackups.stream()
                         .filter(candidate ->
                                 newestOrigin.series().equals(BackupOptions.DAILY.series())
-                                        && imageChecksums(candidate.backup()).equals(newestChecksums))
+                                        && imageChecksums(candidate.backup())
+                                                .equals(newestChecksums))
                         .collect(toSet());
         var childrenByParent = BackupChain.childrenByParent(target, vm);
         // Remove the newest first, so that every remaining backup still has its parent if pruning
@@ -235,7 +236,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     private static Map<String, Checksum> imageChecksums(BackupDirectory backup) {
-        var checksumsByFile = new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
+        var checksumsByFile =
+                new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
         checksumsByFile.remove(BackupDirectory.SPEC_FILE);
         return checksumsByFile;
     }

@@ -56,7 +56,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
                         Comparator.comparing(Path::getFileName)
                                 .thenComparing(Comparator.reverseOrder()));
         checksums(backup)
-                .forEach((name, checksum) -> checksumsByFile.put(backup.path().resolve(name), checksum));
+                .forEach((name, checksum) ->
+                        checksumsByFile.put(backup.path().resolve(name), checksum));
         if (problems.isEmpty()) {
             for (var ancestor : BackupChain.ancestors(backup)) {
                 checksums(ancestor)
@@ -66,7 +67,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
             }
             var bytesReadListener =
                     Checksum.cumulativeProgress(
-                            checksumsByFile.values().stream().mapToLong(Checksum::bytes).sum(), progress);
+                            checksumsByFile.values().stream().mapToLong(Checksum::bytes).sum(),
+                            progress);
             checksumsByFile.forEach((file, checksum) ->
                     resultCache
                             .computeIfAbsent(
@@ -79,7 +81,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
                                                     problem))
                             .ifPresent(problems::add));
         }
-        var resultIfUndamaged = checksumsByFile.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
+        var resultIfUndamaged =
+                checksumsByFile.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
         return new BackupVerification(
                 problems.isEmpty() ? resultIfUndamaged : Integrity.DAMAGED, List.copyOf(problems));
     }
@@ -158,7 +161,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
         var imageName = String.valueOf(image.getFileName());
         long totalBytes =
                 Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
-                        .flatMap(chainMember -> Stream.ofNullable(checksums(chainMember).get(imageName)))
+                        .flatMap(chainMember ->
+                                Stream.ofNullable(checksums(chainMember).get(imageName)))
                         .mapToLong(Checksum::bytes)
                         .sum();
         var bytesReadListener = Checksum.cumulativeProgress(totalBytes, progress);
@@ -176,7 +180,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
     private static Optional<String> findMismatch(
             BackupDirectory backup, String name, LongConsumer bytesReadListener) {
         return Optional.ofNullable(checksums(backup).get(name))
-                .flatMap(checksum -> findMismatch(backup.path().resolve(name), checksum, bytesReadListener));
+                .flatMap(checksum ->
+                        findMismatch(backup.path().resolve(name), checksum, bytesReadListener));
     }
 
     private static Optional<String> findMismatch(

@@ -206,7 +206,8 @@ public final class BackupWriter {
                 removedBackups.addAll(
                         series.get()
                                 .removeAbandoned(
-                                        Files.getLastModifiedTime(unfinishedBackup.path()).toInstant()));
+                                        Files.getLastModifiedTime(unfinishedBackup.path())
+                                                .toInstant()));
             }
         } catch (IOException e) {
             LOG.warn("Cannot remove unfinished backups next to {}", finalPath, e);
@@ -220,7 +221,8 @@ public final class BackupWriter {
     public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress)
             throws IOException {
         var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
-        unfinishedBackup.writeJson(BackupDirectory.SPEC_FILE, unfinishedBackup.specWithImagePaths(spec, finalPath));
+        unfinishedBackup.writeJson(
+                BackupDirectory.SPEC_FILE, unfinishedBackup.specWithImagePaths(spec, finalPath));
         var files =
                 Stream.concat(
                                 unfinishedBackup.imageNames().stream(),
@@ -235,7 +237,8 @@ public final class BackupWriter {
             DurableFile.force(file);
             checksums.put(file.getFileName().toString(), Checksum.of(file, progressListener));
         }
-        unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredSizeBytes));
+        unfinishedBackup.writeJson(
+                BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredSizeBytes));
         DurableFile.force(unfinishedBackup.path().resolve(BackupDirectory.MANIFEST_FILE));
         DurableFile.force(unfinishedBackup.path());
         Files.move(unfinishedBackup.path(), finalPath, StandardCopyOption.ATOMIC_MOVE);
@@ -265,7 +268,8 @@ public final class BackupWriter {
                 warnings.add("older backups were not removed: cannot read " + e.getMessage());
             }
         }
-        removedBackups.forEach(name -> LOG.info("Removed backup {}", finalPath.resolveSibling(name)));
+        removedBackups.forEach(
+                name -> LOG.info("Removed backup {}", finalPath.resolveSibling(name)));
         return new BackupSeries.PruneResult(List.copyOf(removedBackups), warnings);
     }
 

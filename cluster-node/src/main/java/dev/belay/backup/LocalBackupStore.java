@@ -141,7 +141,9 @@ public final class LocalBackupStore implements BackupStore {
                                                 BackupVerification.verify(backup, progress)
                                                         .problems()))
                                 .filter(text -> !text.isEmpty()))) {
-            var damage = verification.await(update -> job.reportBytes(update.doneBytes(), update.totalBytes()));
+            var damage =
+                    verification.await(
+                            update -> job.reportBytes(update.doneBytes(), update.totalBytes()));
             if (damage.isPresent()) {
                 throw new IOException(
                         "%s is damaged: %s. Nothing was changed."

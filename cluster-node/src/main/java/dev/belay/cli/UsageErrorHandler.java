@@ -16,9 +16,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
 final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
      * A suggestion for unknown subcommands of a command group.
+     *
      * @param triggerNames the unknown subcommands that get this suggestion, separated by spaces
      * @param replacement the equivalent subcommand or, if there is none, a full sentence. A
-     * sentence is recognized by containing "belay ".
+     *     sentence is recognized by containing "belay ".
      */
     private record Suggestion(String group, String triggerNames, String replacement) {}
 

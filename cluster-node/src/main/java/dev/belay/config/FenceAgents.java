@@ -85,7 +85,8 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
     private static List<String> findUnknownServers(ConfigObject agents, NodeDirectory directory) {
         return agents.keySet().stream()
                 .filter(name ->
-                        directory.nodes().stream().noneMatch(node -> node.name().value().equals(name)))
+                        directory.nodes().stream()
+                                .noneMatch(node -> node.name().value().equals(name)))
                 .sorted()
                 .toList();
     }

@@ -80,7 +80,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
             return Optional.empty();
         }
         return Optional.of(
-                new NodeDirectory(saved.self(), SavedMembers.toNodes(saved.nodes(), clusterPort())));
+                new NodeDirectory(
+                        saved.self(), SavedMembers.toNodes(saved.nodes(), clusterPort())));
     }
 
     /**

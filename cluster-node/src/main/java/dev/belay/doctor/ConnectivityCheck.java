@@ -96,8 +96,9 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
 
     /**
      * Evaluates the probes of one node.
+     *
      * @param replicaLivenessPort open only while the node runs VMs, so a refused connection is not
-     * an error
+     *     an error
      */
     static Finding evaluate(Node node, Map<Integer, PortStatus> statuses, int replicaLivenessPort) {
         var subject = "node " + node.name();

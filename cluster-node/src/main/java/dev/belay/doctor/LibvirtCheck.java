@@ -33,8 +33,7 @@ record LibvirtCheck(String server) implements Check {
                             subject(),
                             "libvirt %s is responding; %d of its VMs are adopted."
                                     .formatted(
-                                            virsh.requireSupportedVersion(false),
-                                            claims.size())));
+                                            virsh.requireSupportedVersion(false), claims.size())));
         } catch (HypervisorException e) {
             return List.of(cannotRunVmsFinding(String.valueOf(e.getMessage())));
         }
@@ -54,8 +53,7 @@ record LibvirtCheck(String server) implements Check {
                                             subject(),
                                             "This server cannot start " + claim.vmName() + ".",
                                             reason)));
-            claim
-                    .externalEditWarning(server)
+            claim.externalEditWarning(server)
                     .ifPresent(warning ->
                             findings.add(
                                     Finding.degraded(

@@ -32,6 +32,7 @@ public final class FenceAgentCheck {
 
     /**
      * The result of a test.
+     *
      * @param wasTested false if the agent cannot be tested safely
      * @param error why the agent is unusable, or empty if no problem was found
      */

@@ -43,7 +43,9 @@ public final class BodyReader {
                 .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .exceptionallyCompose(failure ->
                         CompletableFuture.failedFuture(
-                                failure instanceof TimeoutException ? slowBodyException() : failure))
+                                failure instanceof TimeoutException
+                                        ? slowBodyException()
+                                        : failure))
                 .thenApply(bytes ->
                         requireWithinLimit(
                                 HttpEntities.create(request.entity().getContentType(), bytes)));

@@ -30,8 +30,7 @@ public record Endpoint(
      */
     public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
-    public Endpoint(
-            String address, int port, SharedTokenAuth tokenAuth, Optional<SSLContext> tls) {
+    public Endpoint(String address, int port, SharedTokenAuth tokenAuth, Optional<SSLContext> tls) {
         this(address, port, tokenAuth, tls, Optional.empty(), Optional.empty());
     }
 
@@ -41,8 +40,7 @@ public record Endpoint(
     }
 
     public Endpoint withJoinPortFingerprint(Fingerprint fingerprint) {
-        return new Endpoint(
-                address, port, tokenAuth, tls, remoteAccess, Optional.of(fingerprint));
+        return new Endpoint(address, port, tokenAuth, tls, remoteAccess, Optional.of(fingerprint));
     }
 
     public Optional<Endpoint> remoteEndpoint() {

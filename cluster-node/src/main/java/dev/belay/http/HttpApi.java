@@ -76,7 +76,8 @@ public final class HttpApi extends AllDirectives {
     private Route readBodyThen(Supplier<Route> inner) {
         return extractMaterializer(materializer ->
                 extractRequest(originalRequest -> {
-                    var request = originalRequest.addAttribute(TaskRegistry.MATERIALIZER, materializer);
+                    var request =
+                            originalRequest.addAttribute(TaskRegistry.MATERIALIZER, materializer);
                     // An upload is streamed. Closing the connection avoids having to drain a
                     // rejected upload.
                     return RouteTable.findOperation(request)
@@ -161,7 +162,9 @@ public final class HttpApi extends AllDirectives {
 
     private Route completeWithProblem(Code code, String detail, String hint) {
         return extractRequest(request ->
-                complete(Responses.problem(new Problem(code, detail + ".", hint), encodedPath(request))));
+                complete(
+                        Responses.problem(
+                                new Problem(code, detail + ".", hint), encodedPath(request))));
     }
 
     private static String encodedPath(HttpRequest request) {

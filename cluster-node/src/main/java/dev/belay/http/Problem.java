@@ -6,6 +6,7 @@ import java.util.Map;
 
 /**
  * An API error in the format of RFC 9457 (Problem Details), with a hint on how to resolve it.
+ *
  * @param extensions additional JSON members specific to this type of problem
  */
 public record Problem(Code code, String detail, String hint, Map<String, Object> extensions) {

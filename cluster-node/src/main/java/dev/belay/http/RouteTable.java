@@ -1,6 +1,5 @@
 package dev.belay.http;
 
-import java.util.concurrent.CompletionStage;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.decision.access.Role;
@@ -14,9 +13,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpMethod;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
@@ -110,12 +109,24 @@ public final class RouteTable extends AllDirectives {
     }
 
     /** Like {@link #onWithPathParameter}, but the handler is exempt from the concurrency limit. */
-    public void onWithoutConcurrencyLimit(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
-        onAsync(operationId, request -> HandlerGroup.supplyAsync(() -> handler.apply(nameParameter(request), request)));
+    public void onWithoutConcurrencyLimit(
+            String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
+        onAsync(
+                operationId,
+                request ->
+                        HandlerGroup.supplyAsync(
+                                () -> handler.apply(nameParameter(request), request)));
     }
 
-    private void onAsync(String operationId, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
-        onRoute(operationId, request -> completeWithFuture(handler.apply(request).exceptionally(failure -> HttpApi.errorResponse(request, failure))));
+    private void onAsync(
+            String operationId, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        onRoute(
+                operationId,
+                request ->
+                        completeWithFuture(
+                                handler.apply(request)
+                                        .exceptionally(failure ->
+                                                HttpApi.errorResponse(request, failure))));
     }
 
     /**

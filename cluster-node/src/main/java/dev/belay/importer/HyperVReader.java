@@ -156,7 +156,8 @@ final class HyperVReader {
     private void readDisk(ConfigNode drive, String slot, String controllerType) {
         var path = drive.text("pathname");
         var location = new ForeignVm.ImageFile(path, Optional.empty(), false);
-        var diskId = builder.addDisk(slot, location, controllerType, Optional.empty(), Optional.empty());
+        var diskId =
+                builder.addDisk(slot, location, controllerType, Optional.empty(), Optional.empty());
         builder.warnIf(
                 DescriptionValues.extension(path).startsWith("avhd"), ImportWarnings.SNAPSHOTS);
         builder.warnIf(

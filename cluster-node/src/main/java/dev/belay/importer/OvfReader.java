@@ -42,9 +42,10 @@ final class OvfReader {
 
     /**
      * A hardware item, described by one or two XML elements.
+     *
      * @param specific the element for the default configuration
      * @param general the element for all configurations; it supplies the fields that {@code
-     * specific} omits
+     *     specific} omits
      */
     private record Item(ConfigNode specific, ConfigNode general) {
         String field(String name) {
@@ -420,7 +421,8 @@ final class OvfReader {
                 fileId.isEmpty()
                         ? new ForeignVm.BlankDisk()
                         : diskLocation(
-                                requireDeclared(filesById, "file", fileId), disk.attribute("format"));
+                                requireDeclared(filesById, "file", fileId),
+                                disk.attribute("format"));
         var capacity = resolveProperty(disk.attribute("capacity"));
         long unitBytes = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
         // A disk needs a declared capacity only if it has no image file. An image file records its

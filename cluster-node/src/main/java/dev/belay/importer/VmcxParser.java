@@ -101,7 +101,8 @@ final class VmcxParser {
             if (header.getInt(0) != LIST_SIGNATURE) {
                 throw damagedFileError("an object list is missing");
             }
-            var list = readRegion(listOffset + LIST_HEADER_BYTES, u32(header, 4) * LIST_ENTRY_BYTES);
+            var list =
+                    readRegion(listOffset + LIST_HEADER_BYTES, u32(header, 4) * LIST_ENTRY_BYTES);
             for (int position = 0; position < list.limit(); position += LIST_ENTRY_BYTES) {
                 int type = list.get(position);
                 long offset = list.getLong(position + 5);

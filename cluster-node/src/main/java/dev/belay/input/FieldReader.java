@@ -318,7 +318,8 @@ public final class FieldReader {
                 continue;
             }
             var advice =
-                    YamlTypos.diagnoseToken(name).or(() -> FieldAliases.errorWithAdvice(name, knownFields));
+                    YamlTypos.diagnoseToken(name)
+                            .or(() -> FieldAliases.errorWithAdvice(name, knownFields));
             if (advice.isPresent()) {
                 addError(toDisplayText(name), advice.get());
                 continue;

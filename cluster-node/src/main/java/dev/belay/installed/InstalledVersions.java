@@ -117,6 +117,7 @@ public final class InstalledVersions {
      *
      * <p>A directory is deleted only if two consecutive calls find it unused, because a version
      * briefly has no link while it is being installed.
+     *
      * @param isQemuNeeded tests whether a VM may still need the named QEMU build
      * @return the names of the deleted directories
      */

@@ -90,8 +90,8 @@ public record ProgressLine(
         if (!done && error.isEmpty() && warning.isEmpty()) {
             line.put("percent", percent);
         }
-        bytes.ifPresent(
-                progress -> line.put("bytes", progress.doneBytes()).put("totalBytes", progress.totalBytes()));
+        bytes.ifPresent(progress ->
+                line.put("bytes", progress.doneBytes()).put("totalBytes", progress.totalBytes()));
         waitingFor.ifPresent(activity -> line.put("waitingFor", activity));
         error.ifPresent(reason -> line.put("error", reason));
         warning.ifPresent(text -> line.put("warning", text));

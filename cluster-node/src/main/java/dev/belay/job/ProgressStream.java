@@ -46,7 +46,8 @@ public final class ProgressStream {
                 || latestProgress.bytes().isEmpty()
                 || lastReportedAt.isOlderThan(BYTE_REPORT_INTERVAL)) {
             var byteProgress = new ByteProgress(doneBytes, totalBytes);
-            sendIfChanged(ProgressLine.running(percent, Optional.of(byteProgress), Optional.empty()));
+            sendIfChanged(
+                    ProgressLine.running(percent, Optional.of(byteProgress), Optional.empty()));
         }
     }
 

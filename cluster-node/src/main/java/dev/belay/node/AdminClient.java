@@ -67,7 +67,9 @@ record AdminClient(
                 .thenCompose(shouldSend ->
                         shouldSend
                                 ? this.<Reply<VmState>>askAdminActor(
-                                        replyTo -> new AdminActor.ForwardToVm(vm, request, audit, replyTo),
+                                        replyTo ->
+                                                new AdminActor.ForwardToVm(
+                                                        vm, request, audit, replyTo),
                                         REQUEST_TIMEOUT)
                                 : CompletableFuture.completedFuture(
                                         new Reply.Refused<>(Reason.NOT_FOUND, "No such VM")));
@@ -83,7 +85,8 @@ record AdminClient(
                 .thenApply(reply ->
                         switch (reply) {
                             case Reply.Done<ServerState>(var state) ->
-                                    new Reply.Done<>(statusReader.nodeInfo(node, Optional.of(state)));
+                                    new Reply.Done<>(
+                                            statusReader.nodeInfo(node, Optional.of(state)));
                             case Reply.Refused<ServerState>(var reason, var message) ->
                                     new Reply.Refused<>(reason, message);
                         });
@@ -93,7 +96,8 @@ record AdminClient(
     public CompletionStage<Reply<ClusterState>> request(
             ClusterInput.Request request, AuditRecord audit) {
         return askAdminActor(
-                replyTo -> new AdminActor.ForwardToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
+                replyTo -> new AdminActor.ForwardToCluster(request, audit, replyTo),
+                REQUEST_TIMEOUT);
     }
 
     @Override

@@ -153,7 +153,8 @@ final class ClusterJoiner {
         try {
             var result =
                     formation
-                            .requestFounding(nodeDirectory.self(), bootRecordId, requireAllVotersRestarted)
+                            .requestFounding(
+                                    nodeDirectory.self(), bootRecordId, requireAllVotersRestarted)
                             .toCompletableFuture()
                             .get(5, TimeUnit.SECONDS);
             switch (result) {

@@ -23,8 +23,8 @@ final class ProcessExit {
     private ProcessExit() {}
 
     /**
-     * Runs a slow shutdown step, and prevents {@link #flushLogOnShutdownAfter} from closing the log in the
-     * meantime.
+     * Runs a slow shutdown step, and prevents {@link #flushLogOnShutdownAfter} from closing the log
+     * in the meantime.
      */
     static void keepLoggingDuring(Runnable step) {
         synchronized (FLUSH_LOCK) {

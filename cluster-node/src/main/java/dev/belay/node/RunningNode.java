@@ -511,7 +511,8 @@ public final class RunningNode {
                         fenceAgentMonitor,
                         statusSources);
         var admin =
-                new AdminClient(system, actors.admin(), statusReader, VmNameRegistry.of(model, journal));
+                new AdminClient(
+                        system, actors.admin(), statusReader, VmNameRegistry.of(model, journal));
         var nodeContext =
                 new NodeContext(
                         settings,

@@ -9,6 +9,7 @@ import java.util.regex.Pattern;
 /**
  * How long systemd waits for the node to stop during a machine shutdown. This time limit is assumed
  * to be at least four minutes.
+ *
  * @param extraTime the part of the limit that exceeds those four minutes
  */
 record SystemdStopTimeout(Duration extraTime) {

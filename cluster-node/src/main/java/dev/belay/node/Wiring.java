@@ -69,7 +69,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final ActorRef<ServerFailureDetector.Message> failureDetector;
     private final IntSupplier clusterVersion;
     private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
-    private volatile CachedFailoverCandidates cachedCandidates = new CachedFailoverCandidates(-1, List.of());
+    private volatile CachedFailoverCandidates cachedCandidates =
+            new CachedFailoverCandidates(-1, List.of());
 
     private record CachedFailoverCandidates(
             long changeCount, List<FailoverCandidates.Candidate> candidates) {}

@@ -124,7 +124,8 @@ final class DiskVerificationRunner {
             throws IOException {
         var replicaId = member.replica().replicaId();
         var verification = new DiskVerification(context.settings(), member, job::isCanceled);
-        var differingBytesByDisk = verification.compare(context.bulkQueue(), job.nonThrowingReporter());
+        var differingBytesByDisk =
+                verification.compare(context.bulkQueue(), job.nonThrowingReporter());
         boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(bytes -> bytes > 0);
         if (copiesDiffer) {
             log.warn(

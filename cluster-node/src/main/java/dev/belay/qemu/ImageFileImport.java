@@ -187,7 +187,11 @@ final class ImageFileImport {
         return WrittenImage.flushAndChecksum(
                 partialFile,
                 progress ->
-                        reportProgress(CONVERSION_PERCENT, 100, progress.doneBytes(), progress.totalBytes()));
+                        reportProgress(
+                                CONVERSION_PERCENT,
+                                100,
+                                progress.doneBytes(),
+                                progress.totalBytes()));
     }
 
     private WrittenImage copyIso(Source iso, Path partialFile) throws IOException {

@@ -159,7 +159,8 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
         return trafficByDevice;
     }
 
-    private static Traffic totalTraffic(List<String> devices, Map<String, Traffic> trafficByDevice) {
+    private static Traffic totalTraffic(
+            List<String> devices, Map<String, Traffic> trafficByDevice) {
         return devices.stream()
                 .map(name -> trafficByDevice.getOrDefault(name, new Traffic(0, 0)))
                 .reduce(

@@ -338,7 +338,8 @@ final class LocalImageStore implements ImageJobs {
         return missing;
     }
 
-    private void removeUnused(Set<String> registeredReferences, Supplier<Set<String>> imagesUsedByVms)
+    private void removeUnused(
+            Set<String> registeredReferences, Supplier<Set<String>> imagesUsedByVms)
             throws IOException {
         for (var file : listFiles()) {
             var name = file.getFileName().toString();

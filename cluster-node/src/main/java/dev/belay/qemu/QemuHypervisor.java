@@ -42,8 +42,9 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /**
      * Creates a hypervisor for a cluster member.
+     *
      * @param clusterVersion supplies the version in effect for the whole cluster. This node cannot
-     * be downgraded below that version.
+     *     be downgraded below that version.
      */
     public QemuHypervisor(
             QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {

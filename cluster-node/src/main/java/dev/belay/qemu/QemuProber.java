@@ -104,7 +104,8 @@ final class QemuProber {
             return Optional.of(toInfo(result, result.lockstepProblem().get()));
         }
         build.filter(installedBuild ->
-                        backoff.filter(lastBackoff -> lastBackoff.shouldPostponeProbe(installedBuild))
+                        backoff.filter(lastBackoff ->
+                                        lastBackoff.shouldPostponeProbe(installedBuild))
                                 .isEmpty())
                 .filter(_ -> probing.compareAndSet(false, true))
                 .ifPresent(installedBuild ->

@@ -100,7 +100,8 @@ final class QemuServerInspector implements ServerInspector {
             // not delayed.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
             VmWorkQueue.runInBackground(
-                            "check the installation", context.configuredInstallation()::prerequisiteMessages)
+                            "check the installation",
+                            context.configuredInstallation()::prerequisiteMessages)
                     .whenComplete((problems, failure) -> {
                         if (failure == null) {
                             initialInstallationProblems.complete(problems);

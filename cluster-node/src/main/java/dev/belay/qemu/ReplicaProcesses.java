@@ -29,7 +29,10 @@ import java.util.function.Supplier;
  * methods block.
  */
 record ReplicaProcesses(
-        QemuSettings settings, Replica replica, LongSupplier leaseDeadline, Runnable throwIfAborted) {
+        QemuSettings settings,
+        Replica replica,
+        LongSupplier leaseDeadline,
+        Runnable throwIfAborted) {
     void start(Role role, List<String> command) throws IOException {
         var environment =
                 role == Role.QEMU

@@ -397,7 +397,8 @@ final class ReplicaStartSequence {
      * Exports a {@link FlushCounter} and disk checksums, so that the primary can copy only the
      * blocks that differ.
      */
-    private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose) throws IOException {
+    private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose)
+            throws IOException {
         FlushCounter.export(settings, replica, exporterQmp, clusterVersion);
         ChecksumProvider.offerForSync(settings, replica, exporterQmp, purpose);
     }

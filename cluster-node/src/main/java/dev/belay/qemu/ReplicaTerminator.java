@@ -41,6 +41,7 @@ final class ReplicaTerminator {
     /**
      * Terminates the VM's replicas up to and including the given epoch. This method blocks, and
      * waits for earlier tasks on the VM's work queue.
+     *
      * @return a message if a guest ignored the shutdown request and had to be killed
      */
     Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {

@@ -124,6 +124,7 @@ final class SoloTransition {
     /** Lets the guest's packets through the packet filter until the lease deadline. */
     private void unblockNetworkOutput(Replica replica) {
         packetFilter.unmute(replica.taps());
-        packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));
+        packetFilter.allowOutputAndWait(
+                replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));
     }
 }

@@ -53,7 +53,8 @@ public final class SpecParser {
             if (documents.size() > 1 || firstDocument.isArray()) {
                 return parseList(flatten(documents).toList());
             }
-            return SpecReader.read(DocumentParser.requireObject(firstDocument, EXPECTED_FIELDS_HINT));
+            return SpecReader.read(
+                    DocumentParser.requireObject(firstDocument, EXPECTED_FIELDS_HINT));
         } catch (UnreadableInputException e) {
             return new Malformed(e.reason());
         }

@@ -102,8 +102,9 @@ final class TunnelDevice {
 
     /**
      * Creates the object without changing any kernel state.
+     *
      * @param joinPort a TCP port that bypasses the tunnel, because a joining machine has no tunnel
-     * yet and may reuse a node's address
+     *     yet and may reuse a node's address
      * @param userspaceProgram the WireGuard implementation to use if the kernel has none
      */
     TunnelDevice(

@@ -112,7 +112,8 @@ public final class TunnelFirewall {
     }
 
     void openPorts() {
-        if (!arePortsClosed() || checkAndLogResult(removeRules(tools), "cannot reopen Belay's ports")) {
+        if (!arePortsClosed()
+                || checkAndLogResult(removeRules(tools), "cannot reopen Belay's ports")) {
             appliedRules = "";
         }
     }

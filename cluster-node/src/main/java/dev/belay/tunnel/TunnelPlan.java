@@ -181,8 +181,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
 
     private boolean sendsEncryptedTo(NodeKey nodeKey) {
         return peers.stream()
-                .anyMatch(
-                        peer -> peer.requiresEncryption() && peer.name().equals(nodeKey.node().value()));
+                .anyMatch(peer ->
+                        peer.requiresEncryption() && peer.name().equals(nodeKey.node().value()));
     }
 
     public static TunnelPlan read(Path file) throws IOException {

@@ -71,7 +71,8 @@ public record WireGuard(Implementation implementation, String reason) {
     }
 
     public boolean isAvailable() {
-        return implementation == Implementation.KERNEL || implementation == Implementation.USERSPACE;
+        return implementation == Implementation.KERNEL
+                || implementation == Implementation.USERSPACE;
     }
 
     /** Returns advice on how to make WireGuard available, or empty if it already is. */

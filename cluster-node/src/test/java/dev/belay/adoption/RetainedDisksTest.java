@@ -70,8 +70,8 @@ class RetainedDisksTest {
 
     @Test
     void rejectsDefinitionThatOmitsRetainedDisk() {
-        assertThatThrownBy(
-                        () -> retainedDisks.requireMatchingDisksIn(specWithFiles("/root", "/other")))
+        assertThatThrownBy(() ->
+                        retainedDisks.requireMatchingDisksIn(specWithFiles("/root", "/other")))
                 .hasMessageContaining("removed.xml");
     }
 }

@@ -73,7 +73,8 @@ class BackupSeriesTest {
     }
 
     @Test
-    void keepsBackupsThatAreRenamedOrModifiedOrProtected(@TempDir Path otherDirectory) throws IOException {
+    void keepsBackupsThatAreRenamedOrModifiedOrProtected(@TempDir Path otherDirectory)
+            throws IOException {
         for (var name : List.of("a", "b", "c")) {
             backups.saveAndPrune(name, CONTEXT, 0);
         }

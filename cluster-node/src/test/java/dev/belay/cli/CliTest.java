@@ -926,7 +926,10 @@ class CliTest {
                 CliCommands.all(_ -> Optional.empty()).stream()
                         .filter(command -> !(command instanceof LoginCommand))
                         .toList();
-        assertThat(commands.stream().flatMap(command -> leafUsageMessages(command).stream()).toList())
+        assertThat(
+                        commands.stream()
+                                .flatMap(command -> leafUsageMessages(command).stream())
+                                .toList())
                 .hasSizeGreaterThan(20)
                 .allSatisfy(help ->
                         assertThat(help).contains("--api", "--token-file", "--ca-file", "--json"));

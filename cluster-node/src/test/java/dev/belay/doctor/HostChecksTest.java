@@ -34,7 +34,8 @@ class HostChecksTest {
 
     @Test
     void reportsMissingCapabilitiesWhenRunAsRoot() {
-        assertThat(rootPrivileges("000001ffffffffff").toFinding().verdict()).isEqualTo(Verdict.GOOD);
+        assertThat(rootPrivileges("000001ffffffffff").toFinding().verdict())
+                .isEqualTo(Verdict.GOOD);
         assertThat(rootPrivileges("000001ffffffefff").toFinding().description())
                 .contains("missing: CAP_NET_ADMIN.");
         assertThat(rootPrivileges("00000000a80425fb").toFinding().description())

@@ -100,7 +100,8 @@ class FenceAgentCheckTest {
         return newMonitor(agent, lock, newAgentProgram(agent, lock));
     }
 
-    private static FenceAgentProgram newAgentProgram(FenceAgentSettings agent, FenceAgentLock lock) {
+    private static FenceAgentProgram newAgentProgram(
+            FenceAgentSettings agent, FenceAgentLock lock) {
         return new FenceAgentProgram(
                 Map.of(ALPHA, agent, BRAVO, agent), new FenceAgentMetadata(), lock);
     }

@@ -117,7 +117,8 @@ class KernelSensorsTest {
             "coretemp, 100000, FAILED",
             "spd5118, 84001, HEALTHY"
         })
-        void comparesTemperatureWithChipLimits(String chip, String temperature, Health expectedHealth) {
+        void comparesTemperatureWithChipLimits(
+                String chip, String temperature, Health expectedHealth) {
             files.write(CHIP_DIR + "name", chip)
                     .write(CHIP_DIR + "temp1_max", "84000")
                     .write(CHIP_DIR + "temp1_crit", "100000")

@@ -1,11 +1,11 @@
 package dev.belay.http;
 
-import dev.belay.os.Await;
-import java.net.http.HttpResponse;
-import java.net.http.HttpRequest;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.os.Await;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -81,14 +81,22 @@ class ApiLimitsTest {
                             .build();
             try {
                 for (int i = 0; i < HandlerGroup.MAX_CONCURRENT; i++) {
-                    var _ = node.client.sendAsync(startRequest, HttpResponse.BodyHandlers.discarding());
+                    var _ =
+                            node.client.sendAsync(
+                                    startRequest, HttpResponse.BodyHandlers.discarding());
                     int sent = i + 1;
-                    assertThat(Await.until(timeout, 1, () -> node.cluster.vmRequests.size() == sent)).isTrue();
+                    assertThat(
+                                    Await.until(
+                                            timeout,
+                                            1,
+                                            () -> node.cluster.vmRequests.size() == sent))
+                            .isTrue();
                 }
 
                 assertThat(node.post("/api/v1/vms/none/start").status()).isEqualTo(429);
                 assertThat(node.post("/api/v1/servers/none/confirm-off").status()).isEqualTo(404);
-                assertThat(node.send("DELETE", "/api/v1/tasks/none", "", "").status()).isEqualTo(409);
+                assertThat(node.send("DELETE", "/api/v1/tasks/none", "", "").status())
+                        .isEqualTo(409);
             } finally {
                 node.client.shutdownNow();
             }

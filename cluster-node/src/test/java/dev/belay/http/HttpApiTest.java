@@ -678,7 +678,8 @@ class HttpApiTest {
         "DELETE, /api/v1/servers, 'GET, POST'",
         "POST, /api/v1/events/stream, GET",
     })
-    void listsAllowedMethodsWhenMethodIsUnsupported(String method, String path, String allowedMethods) {
+    void listsAllowedMethodsWhenMethodIsUnsupported(
+            String method, String path, String allowedMethods) {
         var response = node.send(method, path, "application/json", "{}");
 
         assertProblem(response, 405, "method-not-allowed", method);

@@ -51,7 +51,8 @@ class HttpsRedirectTest {
                 HttpClient.newBuilder()
                         .followRedirects(HttpClient.Redirect.NORMAL)
                         .sslContext(
-                                ClientTls.pinnedOrTrustingAll(Optional.of(certificate.fingerprint())))
+                                ClientTls.pinnedOrTrustingAll(
+                                        Optional.of(certificate.fingerprint())))
                         .build()) {
             var page =
                     client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());

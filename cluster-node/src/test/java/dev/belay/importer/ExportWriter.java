@@ -106,7 +106,8 @@ public record ExportWriter(Path directory, Path sourceDisk, String name, String 
 
     /** Returns a generator of the VM's configuration file in each hypervisor's format. */
     public TestVmDescriptions descriptions(String diskFile) throws IOException {
-        return new TestVmDescriptions(name, 384, mac, "LAN", diskFile, Files.size(sourceDisk), uefi);
+        return new TestVmDescriptions(
+                name, 384, mac, "LAN", diskFile, Files.size(sourceDisk), uefi);
     }
 
     private Path writeOva() throws IOException {
@@ -151,7 +152,8 @@ public record ExportWriter(Path directory, Path sourceDisk, String name, String 
             file.write(noise);
         }
         var base = convert(outdatedDisk, "Virtual Hard Disks/c.vhdx", "vhdx");
-        VhdxWriter.writeCheckpoint(base.resolveSibling("c_1.avhdx"), base, outdatedDisk, sourceDisk);
+        VhdxWriter.writeCheckpoint(
+                base.resolveSibling("c_1.avhdx"), base, outdatedDisk, sourceDisk);
         Files.delete(outdatedDisk);
         Files.write(
                 hyperVMachinesDirectory().resolve("vm.vmcx"),

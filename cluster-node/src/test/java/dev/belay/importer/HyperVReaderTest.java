@@ -136,7 +136,8 @@ class HyperVReaderTest {
      * Adds {@code count} identical entries. Type 1 is another object list, and type 2 is a key
      * table.
      */
-    private static void addObjectListEntries(ByteBuffer file, int count, int type, int offset, int length) {
+    private static void addObjectListEntries(
+            ByteBuffer file, int count, int type, int offset, int length) {
         file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count)
                 .position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);
         for (int i = 0; i < count; i++) {

@@ -47,7 +47,8 @@ class OvfReaderTest {
     void usesFirstConfigurationWhenNoneIsDefault() {
         var ovfWithoutDefault = OVF.replace("ovf:default=\"true\"", "").getBytes(UTF_8);
 
-        assertThat(VmDescriptionParser.parse(ovfWithoutDefault).getFirst().memoryMiB()).isEqualTo(2048);
+        assertThat(VmDescriptionParser.parse(ovfWithoutDefault).getFirst().memoryMiB())
+                .isEqualTo(2048);
     }
 
     @Test

@@ -18,9 +18,7 @@ class StartupProgressTest {
     void becomesReadyAfterCatchingUpWithClusterLog() {
         try (var progress =
                 new StartupProgress(
-                        () -> true,
-                        () -> latestOffset,
-                        offset -> appliedOffset.get() >= offset)) {
+                        () -> true, () -> latestOffset, offset -> appliedOffset.get() >= offset)) {
             progress.start();
             assertThat(progress.notReadyReason().orElseThrow()).contains("catching up");
 

@@ -64,8 +64,8 @@ class LongRunningToolTest {
         var outputBytes = new AtomicLong();
         var result =
                 shell("echo note >&2; exec head -c 5000000 /dev/zero")
-                        .withOutputReader(
-                                in -> outputBytes.set(in.transferTo(OutputStream.nullOutputStream())))
+                        .withOutputReader(in ->
+                                outputBytes.set(in.transferTo(OutputStream.nullOutputStream())))
                         .run();
         assertThat(outputBytes).hasValue(5_000_000);
         assertThat(result).isEqualTo(new Tool.Result(0, "note\n"));

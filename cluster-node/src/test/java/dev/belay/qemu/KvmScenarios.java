@@ -303,7 +303,8 @@ final class KvmScenarios {
                         // including their VLAN tag.
                         var command = "head -c 20000 /dev/zero | tr '\\0' x; echo";
                         assertThat(lab.a.sendToGuest(1, 10, command, TIMEOUT)).hasSize(20_000);
-                        assertThat(lab.a.sendToGuest(1, 7, "x".repeat(9000), TIMEOUT)).hasSize(9002);
+                        assertThat(lab.a.sendToGuest(1, 7, "x".repeat(9000), TIMEOUT))
+                                .hasSize(9002);
                         network.repairUplink();
                         awaitReplies();
 

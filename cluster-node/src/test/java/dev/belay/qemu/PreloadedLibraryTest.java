@@ -64,7 +64,12 @@ class PreloadedLibraryTest {
         assertThat(runQemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
                 .contains("Permission denied");
         assertThat(
-                        runQemuImg(fakeZfsLibrary + " " + seekLibrary, "convert", "-n", zeros, image)
+                        runQemuImg(
+                                        fakeZfsLibrary + " " + seekLibrary,
+                                        "convert",
+                                        "-n",
+                                        zeros,
+                                        image)
                                 .output())
                 .isEmpty();
         assertThat(Files.mismatch(image, zeros)).isNegative();

@@ -250,11 +250,13 @@ public final class QemuLab implements AutoCloseable {
                                         Optional.of(guestAddress(guestNumber)))));
     }
 
-    String sendToGuest(int guestNumber, int port, String line, Duration timeout) throws IOException {
+    String sendToGuest(int guestNumber, int port, String line, Duration timeout)
+            throws IOException {
         return sendLine(guestAddress(guestNumber), port, line, timeout);
     }
 
-    static String sendLine(String host, int port, String line, Duration timeout) throws IOException {
+    static String sendLine(String host, int port, String line, Duration timeout)
+            throws IOException {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(host, port), (int) timeout.toMillis());
             socket.setSoTimeout((int) timeout.toMillis());

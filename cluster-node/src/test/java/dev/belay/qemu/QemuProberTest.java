@@ -88,9 +88,11 @@ class QemuProberTest {
 
     @Test
     void detectsMachineTypeOrCpuMismatch() {
-        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, MACHINE, "EPYC")).isEmpty();
+        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, MACHINE, "EPYC"))
+                .isEmpty();
         assertThat(
-                        QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC")
+                        QemuProber.describeMachineOrCpuMismatch(
+                                        COMMAND_LINE, "pc-q35-11.1,accel=kvm", "EPYC")
                                 .orElseThrow())
                 .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
         assertThat(
@@ -100,7 +102,8 @@ class QemuProberTest {
                 .isEmpty();
         assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE, MACHINE, "").orElseThrow())
                 .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");
-        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE.subList(0, 3), MACHINE, "")).isEmpty();
+        assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE.subList(0, 3), MACHINE, ""))
+                .isEmpty();
     }
 
     @Test

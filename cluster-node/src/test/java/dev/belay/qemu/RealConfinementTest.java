@@ -247,7 +247,8 @@ class RealConfinementTest {
                                 secretFile,
                                 diskCopies.paths().hiddenOverlay(vm, PairLab.disk("root"), epoch)));
 
-        assertThatThrownBy(() -> disks.prepareForStart(lab.spec(), new Epoch(3), DiskHistory.HAS_RUN))
+        assertThatThrownBy(
+                        () -> disks.prepareForStart(lab.spec(), new Epoch(3), DiskHistory.HAS_RUN))
                 .hasMessageContaining("was altered");
         assertThat(secretFile).hasContent("secret");
     }

@@ -176,7 +176,8 @@ class RealDevicesTest {
     private static byte[] bootSector(String name) {
         var code =
                 new StringBuilder(
-                        "baf803"); // mov dx, 0x3f8; then for each letter: mov al, letter; out dx, al
+                        "baf803"); // mov dx, 0x3f8; then for each letter: mov al, letter; out dx,
+        // al
         ("booted " + name + "\n")
                 .chars()
                 .forEach(letter -> code.append("b0%02xee".formatted(letter)));

@@ -23,7 +23,8 @@ class IoOptionsTest {
                                 .replace('\'', '"')));
     }
 
-    private static VmSpec specWithMirroredDisk(String diskFields, String nicFields) throws IOException {
+    private static VmSpec specWithMirroredDisk(String diskFields, String nicFields)
+            throws IOException {
         return ((SpecParser.Parsed) parse("'kind': 'mirrored'" + diskFields, nicFields)).spec();
     }
 
@@ -54,10 +55,13 @@ class IoOptionsTest {
                         "vhost",
                         specWithMirroredDisk("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
-                    assertThat(VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.COMPONENT)))
+                    assertThat(
+                                    VmLevels.unsupportedReason(
+                                            spec.withLevel(ProtectionLevel.COMPONENT)))
                             .isEmpty();
                     assertThat(
-                                    VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.SYSTEM))
+                                    VmLevels.unsupportedReason(
+                                                    spec.withLevel(ProtectionLevel.SYSTEM))
                                             .orElseThrow())
                             .contains(option);
                 });

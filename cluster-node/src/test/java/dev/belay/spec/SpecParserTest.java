@@ -307,8 +307,7 @@ class SpecParserTest {
 
     @Test
     void rejectsVmWithoutBootSource() {
-        assertThat(errorsIn("{name: web, memoryMiB: 128}").getFirst().field())
-                .isEqualTo("disks");
+        assertThat(errorsIn("{name: web, memoryMiB: 128}").getFirst().field()).isEqualTo("disks");
         assertThat(errorsIn("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
                 .isEqualTo("disks");
     }

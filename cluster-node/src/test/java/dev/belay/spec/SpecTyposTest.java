@@ -83,7 +83,8 @@ class SpecTyposTest {
                 "nics: [br0] | use nics: [{bridge: br0}]",
             })
     void suggestsCorrectionsForTopLevelFields(String extraLines, String expectedHint) {
-        assertThat(errorText(BASE_SPEC + DISKS + extraLines.replace(';', '\n'))).contains(expectedHint);
+        assertThat(errorText(BASE_SPEC + DISKS + extraLines.replace(';', '\n')))
+                .contains(expectedHint);
     }
 
     @ParameterizedTest

@@ -228,7 +228,12 @@ class TunnelPlanTest {
     void roundTripsThroughFile() throws IOException {
         var file = directory.resolve("tunnel/peers");
         var rotatingPeer =
-                new TunnelPeer("delta", "10.0.0.14", publicKey(BRAVO), true, Optional.of(publicKey(CHARLIE)));
+                new TunnelPeer(
+                        "delta",
+                        "10.0.0.14",
+                        publicKey(BRAVO),
+                        true,
+                        Optional.of(publicKey(CHARLIE)));
         var plan =
                 new TunnelPlan(
                         12, List.of(peer(BRAVO, true), peer(CHARLIE, false), rotatingPeer), true);

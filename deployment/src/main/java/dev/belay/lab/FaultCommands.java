@@ -194,7 +194,8 @@ final class FaultCommands {
                 paramLabel = "TIME",
                 defaultValue = "1s",
                 converter = LabConverters.DurationConverter.class,
-                description = "How long the link stays down or up each time (default: ${DEFAULT-VALUE}).")
+                description =
+                        "How long the link stays down or up each time (default: ${DEFAULT-VALUE}).")
         private Duration interval = Duration.ofSeconds(1);
 
         @Option(

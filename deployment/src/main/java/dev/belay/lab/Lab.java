@@ -307,6 +307,7 @@ public final class Lab implements AutoCloseable {
     /**
      * Sends SIGKILL to a node's processes, except any userspace WireGuard daemon. The node's links
      * stay up, so peers receive FIN and RST. A later start does not count as a reboot.
+     *
      * @return the time just before the signals
      */
     public Instant killProcesses(String node) {

@@ -61,7 +61,11 @@ final class LabApi {
     static boolean isUpgradePending(URI apiUri) {
         try {
             var response =
-                    send(SHORT_TIMEOUT_CLIENT, "GET", apiUri.resolve("/api/v1/cluster/version"), "");
+                    send(
+                            SHORT_TIMEOUT_CLIENT,
+                            "GET",
+                            apiUri.resolve("/api/v1/cluster/version"),
+                            "");
             return response.status() == 200
                     ? response.body().hasNonNull("next")
                     : !Set.of(401, 404).contains(response.status());
@@ -74,7 +78,8 @@ final class LabApi {
     static boolean isListening(URI apiUri) {
         try (var socket = new Socket()) {
             socket.connect(
-                    new InetSocketAddress(apiUri.getHost(), apiUri.getPort()), CONNECT_TIMEOUT_MILLIS);
+                    new InetSocketAddress(apiUri.getHost(), apiUri.getPort()),
+                    CONNECT_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
             return false;

@@ -53,7 +53,6 @@ record LabDisks(Path labDirectory) {
         return Files.exists(savedImage(server)) || Files.exists(drive(server).backingImage());
     }
 
-
     /**
      * Attaches a disk to a server. The disk is blank unless the server has a saved image. If a
      * blank disk cannot be attached, the reason is stored in a marker file, and all later calls
@@ -134,7 +133,6 @@ record LabDisks(Path labDirectory) {
             Shell.run("umount", "--recursive", "--lazy", mountRoot().toString());
         }
     }
-
 
     void requireDisk(String server) {
         if (!hasDisk(server)) {

@@ -17,6 +17,7 @@ record LabFaults(LabHandle lab) {
 
     /**
      * Simulates a power cut, in which the node's VM disk loses all unflushed writes.
+     *
      * @return the time just before the node's network links went down
      */
     Instant cutPower(String node) {

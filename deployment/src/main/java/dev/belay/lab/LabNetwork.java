@@ -337,7 +337,8 @@ final class LabNetwork {
 
     /** Removes all faults from a node's cluster link. */
     void heal(LabState.Node node) {
-        var portCommands = Stream.of("from", "to", "bad").map(set -> portRemovalCommands(set, node));
+        var portCommands =
+                Stream.of("from", "to", "bad").map(set -> portRemovalCommands(set, node));
         var portPairCommands =
                 lab.nodes().stream()
                         .filter(peer -> !peer.name().equals(node.name()))

@@ -33,11 +33,13 @@ final class LabStatusFormatter {
     static String toTable(LabStatus status) {
         var text = new StringBuilder("Lab: " + status.name() + "\n");
         var rowFormat = "  %-10s %-8s %-10s %-8s %-24s %s%n";
-        text.append(rowFormat.formatted("NODE", "ROLE", "STATE", "LINK", "API", "").stripTrailing());
+        text.append(
+                rowFormat.formatted("NODE", "ROLE", "STATE", "LINK", "API", "").stripTrailing());
         for (var node : status.nodes()) {
             text.append('\n')
                     .append(
-                            rowFormat.formatted(
+                            rowFormat
+                                    .formatted(
                                             node.name(),
                                             node.role(),
                                             node.state().label(),

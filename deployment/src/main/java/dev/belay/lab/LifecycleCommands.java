@@ -211,7 +211,8 @@ final class LifecycleCommands {
             var lab = common.openLab();
             var logFile = lab.logFile(node.name);
             var lastLines = lab.lastLogLines(node.name, lines);
-            var json = common.newJsonObject().put("node", node.name).put("file", logFile.toString());
+            var json =
+                    common.newJsonObject().put("node", node.name).put("file", logFile.toString());
             lastLines.forEach(json.putArray("lines")::add);
             return common.print(json, String.join("\n", lastLines) + "\n(" + logFile + ")");
         }

@@ -102,7 +102,9 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
                         "    %s { program = %s, timeout = 5s, options { behaviour = %s, namespace = %s, folder = %s } }"
                                 .formatted(
                                         node.name(),
-                                        quoted(files.fenceAgentPath(lab.fenceBehavior()).toString()),
+                                        quoted(
+                                                files.fenceAgentPath(lab.fenceBehavior())
+                                                        .toString()),
                                         lab.fenceBehavior().label(),
                                         quoted(LabPlan.namespace(lab.name(), node.name())),
                                         quoted(files.directoryOfOtherNode(node.name()).toString())))

@@ -250,7 +250,10 @@ record NodeFiles(Path directory) {
      * user's machine may have no compiler.
      */
     private static Path prebuiltClockLibrary() {
-        return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(FAKE_CLOCK_LIBRARY);
+        return configuredJarDirectory()
+                .toAbsolutePath()
+                .normalize()
+                .resolveSibling(FAKE_CLOCK_LIBRARY);
     }
 
     /** Gives the node an adjustable wall clock, effective at its next start. */

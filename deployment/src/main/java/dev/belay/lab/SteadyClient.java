@@ -71,8 +71,9 @@ public final class SteadyClient implements AutoCloseable {
 
     /**
      * The results so far.
+     *
      * @param longestWait the longest wait for a reply since {@link #resetLongestWait}, including
-     * the current wait
+     *     the current wait
      * @param failure why the connection ended, if it did
      */
     public record Stats(

@@ -142,7 +142,9 @@ class LabFaultTest extends FakeNodeLabFixture {
     void healNetworkRemovesBandwidthLimit() {
         try (var lab = Lab.up(options(LAB_NAME))) {
             lab.limitBandwidth("alpha", 1);
-            assertThat(rateLimitsOnAlphaLink(lab)).hasSize(2).allMatch(limit -> limit.contains("rate 1Mbit"));
+            assertThat(rateLimitsOnAlphaLink(lab))
+                    .hasSize(2)
+                    .allMatch(limit -> limit.contains("rate 1Mbit"));
 
             lab.healNetwork("alpha");
 
@@ -220,7 +222,9 @@ class LabFaultTest extends FakeNodeLabFixture {
         try (var lab = Lab.up(options(LAB_NAME))) {
             var flapping =
                     CompletableFuture.runAsync(
-                            () -> lab.flapNetwork("alpha", Duration.ofSeconds(2), Duration.ofSeconds(11)),
+                            () ->
+                                    lab.flapNetwork(
+                                            "alpha", Duration.ofSeconds(2), Duration.ofSeconds(11)),
                             Thread::startVirtualThread);
             awaitCondition(() -> alphaLink(lab) == Link.CUT);
             awaitCondition(() -> alphaLink(lab) == Link.UP);

@@ -26,7 +26,8 @@ class EsxiDeltaReaderTest {
     private static final int DISK_BYTES = 3 << 20;
 
     private final Random random = new Random(1);
-    private final Map<Long, byte[]> changes = EsxiSnapshotFormat.randomChanges(random, DISK_BYTES, 80);
+    private final Map<Long, byte[]> changes =
+            EsxiSnapshotFormat.randomChanges(random, DISK_BYTES, 80);
 
     private FileChannel writeAndOpenDeltaFile(EsxiSnapshotFormat format, Path directory)
             throws IOException {
@@ -43,7 +44,8 @@ class EsxiDeltaReaderTest {
 
     @ParameterizedTest
     @EnumSource
-    void copiesOnlyChangedBlocks(EsxiSnapshotFormat format, @TempDir Path directory) throws IOException {
+    void copiesOnlyChangedBlocks(EsxiSnapshotFormat format, @TempDir Path directory)
+            throws IOException {
         var expected = new byte[DISK_BYTES];
         Arrays.fill(expected, (byte) 7);
         var actual = expected.clone();

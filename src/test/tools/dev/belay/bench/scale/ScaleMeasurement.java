@@ -135,7 +135,8 @@ public final class ScaleMeasurement {
         cluster.killNode(SimulatedCluster.WITNESS);
         cluster.startNode(SimulatedCluster.WITNESS);
         SimulatedCluster.await(
-                "coordinators", () -> cluster.vmsWithRunningSupervisor().containsAll(runningVmNames));
+                "coordinators",
+                () -> cluster.vmsWithRunningSupervisor().containsAll(runningVmNames));
         var entityRecoveryTime = Duration.ofNanos(System.nanoTime() - startNanos);
         cluster.awaitReady();
         return new Restart(Duration.ofNanos(System.nanoTime() - startNanos), entityRecoveryTime);

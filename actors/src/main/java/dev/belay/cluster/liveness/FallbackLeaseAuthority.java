@@ -129,8 +129,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     }
 
     /** The returned stage fails only if all requests fail. */
-    private static CompletionStage<Verdict> firstVerdict(
-            List<CompletionStage<Verdict>> requests) {
+    private static CompletionStage<Verdict> firstVerdict(List<CompletionStage<Verdict>> requests) {
         var result = new CompletableFuture<Verdict>();
         if (requests.isEmpty()) {
             result.completeExceptionally(new IOException("no other nodes are known yet"));

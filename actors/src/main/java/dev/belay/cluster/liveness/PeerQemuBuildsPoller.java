@@ -37,7 +37,8 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
 
     @Override
     public boolean isUsableOnAllPeers(String build) {
-        return inventoriesOfCurrentServers().allMatch(inventory -> inventory.usableBuilds().contains(build));
+        return inventoriesOfCurrentServers()
+                .allMatch(inventory -> inventory.usableBuilds().contains(build));
     }
 
     @Override

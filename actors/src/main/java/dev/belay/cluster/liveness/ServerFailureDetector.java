@@ -74,19 +74,21 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /**
      * The server has responded to this node again, or for the first time.
+     *
      * @param incarnation the incarnation number that the server reported. It is empty if only Pekko
-     * heartbeats arrived, because they do not carry it. The listener then assumes that the
-     * incarnation is unchanged.
+     *     heartbeats arrived, because they do not carry it. The listener then assumes that the
+     *     incarnation is unchanged.
      */
     public record ServerResponded(ServerName server, Optional<Incarnation> incarnation)
             implements Notification {}
 
     /**
      * The server is unresponsive, or has been without a lease for too long.
+     *
      * @param vanishedCount the number of servers that stopped responding at about the same time,
-     * including {@code server} and servers that have only just recovered
+     *     including {@code server} and servers that have only just recovered
      * @param vanishedOrRespondingCount {@code vanishedCount} plus the number of other servers that
-     * still respond
+     *     still respond
      * @param processDead whether connections to the server's node process are refused
      * @param silentFor the time since anything was last received from the server
      */
@@ -247,8 +249,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         server,
                         status.filter(this::lacksLeaseDespiteQuorum).isPresent(),
                         now().monotonic());
-                status.ifPresent(
-                        reply -> notifyRespondedIfWatched(server, Optional.of(reply.incarnation())));
+                status.ifPresent(reply ->
+                        notifyRespondedIfWatched(server, Optional.of(reply.incarnation())));
                 // Reread the heartbeat status after each probe, so that no verdict rests on stale
                 // heartbeats.
                 checkServers();

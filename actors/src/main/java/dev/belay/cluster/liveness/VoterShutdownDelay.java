@@ -15,6 +15,7 @@ import org.slf4j.LoggerFactory;
  * Several machines may shut down together, for example on a UPS signal. Without the delay, the
  * cluster would lose quorum while guests are still powering off. Those guests would be paused, and
  * killed half a minute later.
+ *
  * @param runsVms tests whether a server runs any VMs, according to this node's view of the cluster
  * @param livenessPort the listener that reports this node's status to other nodes
  * @param peerPortNumber the port of that listener on the other nodes

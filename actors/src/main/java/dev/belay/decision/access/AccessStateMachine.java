@@ -125,7 +125,8 @@ public final class AccessStateMachine {
         var user =
                 accounts.user(change.name())
                         .filter(account ->
-                                account.passwordHash().equals(Optional.of(change.oldPasswordHash())));
+                                account.passwordHash()
+                                        .equals(Optional.of(change.oldPasswordHash())));
         if (user.isEmpty()) {
             return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
         }
@@ -136,7 +137,9 @@ public final class AccessStateMachine {
                         .map(sessionHash -> new LoggedOut(at, change.name(), sessionHash));
         return accepted(
                 Stream.concat(
-                                Stream.of(new PasswordSet(at, change.name(), change.newPasswordHash())),
+                                Stream.of(
+                                        new PasswordSet(
+                                                at, change.name(), change.newPasswordHash())),
                                 logouts)
                         .toArray(AccessEvent[]::new));
     }
@@ -250,7 +253,8 @@ public final class AccessStateMachine {
                                     user.withSessions(
                                             user.sessions().stream()
                                                     .filter(session ->
-                                                            !session.secretHash().equals(sessionHash))
+                                                            !session.secretHash()
+                                                                    .equals(sessionHash))
                                                     .toList()));
             case UserRemoved(_, var name) ->
                     new Accounts(

@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 
 /**
  * The users and API tokens that may access the cluster.
+ *
  * @param version the number of changes applied so far
  */
 public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
@@ -19,7 +20,10 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
     }
 
     /** A named secret that grants access until it expires. */
-    public record Credential(String name, @WireName("secret") SecretHash secretHash, @WireName("end") Instant expiresAt) {
+    public record Credential(
+            String name,
+            @WireName("secret") SecretHash secretHash,
+            @WireName("end") Instant expiresAt) {
         boolean isValid(Instant now) {
             return expiresAt.isAfter(now);
         }

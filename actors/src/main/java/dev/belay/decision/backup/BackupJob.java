@@ -40,7 +40,8 @@ public record BackupJob(
     }
 
     /** Disks of a stopped VM. */
-    public record OfflineDisks(ServerName server, VmSpec spec, @WireName("past") DiskHistory diskHistory)
+    public record OfflineDisks(
+            ServerName server, VmSpec spec, @WireName("past") DiskHistory diskHistory)
             implements Disks {
         @Override
         public VmName vm() {

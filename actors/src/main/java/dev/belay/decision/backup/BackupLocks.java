@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Prevents a backup from being restored and removed at the same time (safety rule 33). A lock expires
- * unless it is renewed, so a crashed holder cannot block others for long.
+ * Prevents a backup from being restored and removed at the same time (safety rule 33). A lock
+ * expires unless it is renewed, so a crashed holder cannot block others for long.
  */
 public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     public static final BackupLocks NONE = new BackupLocks(List.of());
@@ -34,8 +34,9 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
 
     /**
      * Acquires or renews a lock.
+     *
      * @param forRemoval true if the holder is about to remove the backup; false to pin the backup
-     * against removal
+     *     against removal
      */
     public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval)
             implements Input {}

@@ -25,6 +25,7 @@ public record BackupMountCheck(
      * Checks that the directory is on the same mount as during earlier backups. The check also
      * passes if the latest backup is still present, because the same storage can reappear under a
      * new device name or address.
+     *
      * @param latestBackupPerServer ordered from oldest to newest
      */
     public Optional<String> checkMountUnchanged(

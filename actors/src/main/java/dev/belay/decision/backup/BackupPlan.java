@@ -77,9 +77,10 @@ public record BackupPlan(
      * The result of one backup attempt. The times come from the scheduling node's clock. If they
      * came from another node whose clock is behind, the backup could appear to predate its
      * scheduled time and would be due again at once.
+     *
      * @param directory the location of the complete backup, or empty if the attempt failed
      * @param detail after a failure, the reason; after a success, the server's name and any
-     * limitations of the backup
+     *     limitations of the backup
      */
     public record BackupAttempt(
             @WireName("began") Instant startedAt,

@@ -16,7 +16,8 @@ public sealed interface BackupPlanEvent extends JournalEvent {
      *
      * @param schedule empty if the schedule was removed
      */
-    @WireName("BackupsPlanned") record BackupPlanChanged(
+    @WireName("BackupsPlanned")
+    record BackupPlanChanged(
             Instant at, VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
             implements BackupPlanEvent {}
 

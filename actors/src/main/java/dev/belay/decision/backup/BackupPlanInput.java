@@ -19,6 +19,7 @@ public sealed interface BackupPlanInput {
 
     /**
      * Records the result of a scheduled backup.
+     *
      * @param planCreatedAt identifies the plan that triggered the backup
      */
     @WireName("TellBackup")

@@ -19,6 +19,7 @@ public final class DrillSchedule {
      * Returns the server that this node should isolate now, if any. No drill starts during a
      * software update or while automatic failover is disarmed (turned off). All nodes must be
      * online, healthy and out of maintenance, with correct clocks.
+     *
      * @param isUpdating whether the nodes run different versions
      */
     public static Optional<ServerName> serverToIsolate(

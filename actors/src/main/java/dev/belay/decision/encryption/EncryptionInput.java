@@ -17,7 +17,8 @@ public sealed interface EncryptionInput {
     record ForgetKey(ServerName node) implements EncryptionInput {}
 
     /** Makes a node replace its key, for example because the key may be compromised. */
-    @WireName("RenewKey") record RotateKey(ServerName node) implements EncryptionInput {}
+    @WireName("RenewKey")
+    record RotateKey(ServerName node) implements EncryptionInput {}
 
     /**
      * Enables encryption unless it was already configured. Sent by the first node of a new cluster.

@@ -57,7 +57,8 @@ public final class EncryptionStateMachine {
                     new Ignored<>("already in progress");
             case EncryptionInput.RotateKey(var node) when state.keyOf(node).isEmpty() ->
                     conflict("%s has not published a key yet".formatted(node));
-            case EncryptionInput.RotateKey(var node) -> accepted(new KeyRotationRequested(at, node));
+            case EncryptionInput.RotateKey(var node) ->
+                    accepted(new KeyRotationRequested(at, node));
             case EncryptionInput.EnableByDefault _ when state.version() > 0 ->
                     new Ignored<>("encryption already configured");
             case EncryptionInput.EnableByDefault _ -> accepted(new EncryptionConfigured(at, true));

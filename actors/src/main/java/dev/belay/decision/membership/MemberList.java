@@ -54,8 +54,9 @@ public record MemberList(
 
     /**
      * A token that lets one node join. Only its hash is stored.
+     *
      * @param usedBy the node that joined with the token. That node gets the same reply if it
-     * retries.
+     *     retries.
      */
     public record Invitation(
             @WireName("hash") String tokenHash,

@@ -15,7 +15,8 @@ public sealed interface MembershipInput {
     record CreateCluster(Member founder) implements MembershipInput {}
 
     /** Registers a token with which one node can join. */
-    @WireName("Invite") record CreateJoinToken(@WireName("hash") String tokenHash) implements MembershipInput {}
+    @WireName("Invite")
+    record CreateJoinToken(@WireName("hash") String tokenHash) implements MembershipInput {}
 
     /**
      * Adds a node, optionally replacing another.

@@ -40,9 +40,9 @@ import java.util.function.Function;
  *
  * <p>The epoch floor is the highest epoch that this server has started or rejected. It is persisted
  * before the hypervisor is called, so an epoch starts at most once, even across node restarts
- * (safety rule 19). A replica is reported as not running only when all its processes have exited and
- * the epoch floor prevents it from starting again (safety rule 6). {@link ReplicaPairing} handles the
- * interaction with a peer on another server.
+ * (safety rule 19). A replica is reported as not running only when all its processes have exited
+ * and the epoch floor prevents it from starting again (safety rule 6). {@link ReplicaPairing}
+ * handles the interaction with a peer on another server.
  */
 public final class ReplicaStateMachine {
     private ReplicaStateMachine() {}

@@ -96,7 +96,9 @@ public record ComponentStateMachine(
         }
 
         private long requiredGoodPolls(long maxRecoveryPolls) {
-            long polls = (long) RECOVERY_POLLS << Math.clamp(recentFailures - 1L, 0, MAX_RECOVERY_DOUBLINGS);
+            long polls =
+                    (long) RECOVERY_POLLS
+                            << Math.clamp(recentFailures - 1L, 0, MAX_RECOVERY_DOUBLINGS);
             return Math.min(polls, Math.max(RECOVERY_POLLS, maxRecoveryPolls));
         }
 
@@ -147,7 +149,8 @@ public record ComponentStateMachine(
     }
 
     private static Component timeoutReading(Component reported, int consecutiveTimeouts) {
-        boolean isHung = reported.kind() == Kind.DISK && consecutiveTimeouts >= MISSED_POLLS_THRESHOLD;
+        boolean isHung =
+                reported.kind() == Kind.DISK && consecutiveTimeouts >= MISSED_POLLS_THRESHOLD;
         return new Component(
                 reported.kind(),
                 reported.name(),

@@ -21,8 +21,10 @@ public sealed interface ServerAction {
     /**
      * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
      * then rejoin with the next incarnation.
+     *
      * @param fenced whether {@code upTo} was fenced. If false, a node that is currently admitted as
-     * {@code upTo} may ignore this action, because the action then predates the node's join request
+     *     {@code upTo} may ignore this action, because the action then predates the node's join
+     *     request
      */
     record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced)
             implements ServerAction {}
@@ -48,7 +50,9 @@ public sealed interface ServerAction {
          */
         static AwaitLeaseExpiry of(Server server, long suspicionId) {
             return new AwaitLeaseExpiry(
-                    server.incarnation(), suspicionId, server.leaseTerms().map(LeaseTerms::expiryWait));
+                    server.incarnation(),
+                    suspicionId,
+                    server.leaseTerms().map(LeaseTerms::expiryWait));
         }
     }
 

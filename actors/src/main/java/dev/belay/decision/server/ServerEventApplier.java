@@ -48,8 +48,9 @@ public final class ServerEventApplier {
 
     /**
      * Applies an event, which was validated before it was stored.
+     *
      * @throws IllegalStateException if the event does not match the state, which means that the
-     * stored history is corrupt
+     *     stored history is corrupt
      */
     public static ServerState apply(ServerState state, ServerEvent event) {
         return switch (event) {

@@ -67,8 +67,9 @@ public sealed interface ServerInput {
 
     /**
      * The server is not responding.
+     *
      * @param unreachableServerCount how many servers vanished at about the same time, including
-     * this one and any that have only just returned
+     *     this one and any that have only just returned
      * @param totalServerCount how many servers there were before they vanished
      * @param fencingFutile true if no VM would benefit from fencing; see {@link UnreachablePairs}
      * @param suspicionId a new, unique ID to use if the server is now marked as suspect

@@ -37,11 +37,12 @@ public sealed interface ServerState {
     /**
      * The server is admitted to the cluster. Its lease (its permission to run VMs) is renewed, and
      * VMs may be placed on it.
+     *
      * @param fencingSuspension present if the server is unresponsive but fencing is suspended
      * @param qemu empty until the server has reported on its QEMU
      * @param components the last reported hardware health, or empty before the first report
      * @param missingPrerequisites the VMs that the server would be unable to start, each with the
-     * reported reason
+     *     reported reason
      */
     record Live(
             Server server,
@@ -203,6 +204,7 @@ public sealed interface ServerState {
     /**
      * The server is unresponsive, and the cluster is waiting for the server's lease to expire. The
      * VMs stay assigned to the server, because it may still respond in time.
+     *
      * @param live the state to return to if the server responds
      * @param suspicionId distinguishes this suspicion from earlier suspicions of the same server
      */
@@ -332,8 +334,8 @@ public sealed interface ServerState {
      *
      * @param bootId the kernel's boot ID. The incarnation is valid only during that boot.
      * @param memoryMiB the memory available to guests
-     * @param leaseTerms the settings of the longest lease that this incarnation may hold. Empty if an
-     *     older Belay version did not record them.
+     * @param leaseTerms the settings of the longest lease that this incarnation may hold. Empty if
+     *     an older Belay version did not record them.
      */
     record Server(
             ServerName name,
@@ -355,7 +357,8 @@ public sealed interface ServerState {
          * expiry as {@code nodeTerms} require.
          */
         boolean hasSufficientExpiryWaitFor(LeaseTerms nodeTerms) {
-            return leaseTerms.filter(recorded ->
+            return leaseTerms
+                    .filter(recorded ->
                             recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
                     .isPresent();
         }

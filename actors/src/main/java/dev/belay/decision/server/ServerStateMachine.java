@@ -399,8 +399,9 @@ public final class ServerStateMachine {
 
     /**
      * Sends an incarnation's status to the VM entity (event-sourced actor) that asked for it.
+     *
      * @param status the reply for the latest incarnation, or empty if it is live and no reply is
-     * needed
+     *     needed
      */
     static Decision<ServerEvent, ServerAction> replyWithStatus(
             Server server,

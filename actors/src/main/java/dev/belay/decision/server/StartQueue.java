@@ -121,7 +121,8 @@ public record StartQueue(
                 stillWaiting.add(command);
             }
         }
-        return new Transition<>(new StartQueue(concurrencyLimit, newDispatched, stillWaiting), toStart);
+        return new Transition<>(
+                new StartQueue(concurrencyLimit, newDispatched, stillWaiting), toStart);
     }
 
     /**

@@ -65,8 +65,9 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
 
     /**
      * Ends the uplink's expired loans. If the uplink can no longer be lent, ends all of its loans.
+     *
      * @param periodic whether this is the regular poll that runs every second. Extra polls do not
-     * count toward expiry.
+     *     count toward expiry.
      */
     public Transition<UplinkLoans, UplinkFailoverCommand> onPoll(Uplink uplink, boolean periodic) {
         var updatedLoans = new HashMap<>(pollsSinceRenewal);

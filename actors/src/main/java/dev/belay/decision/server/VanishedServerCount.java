@@ -10,8 +10,9 @@ import org.jspecify.annotations.Nullable;
  * How many servers became unresponsive (vanished) at about the same time, from one node's point of
  * view. If most servers vanished together, the cause is probably a network failure, and no server
  * is fenced (safety rule 16).
+ *
  * @param vanished the number of vanished servers, including any that have just begun to respond
- * again
+ *     again
  * @param total the vanished servers plus those that still respond
  */
 public record VanishedServerCount(int vanished, int total) {

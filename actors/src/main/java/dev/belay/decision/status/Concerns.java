@@ -84,7 +84,8 @@ final class Concerns {
                                 ClusterView::withFailoverEnabled,
                                 Optional.empty()))
                 .ifPresent(causes::add);
-        cluster.nodes().forEach(node -> causes.addAll(NodeConcerns.findRootCauses(node, cluster.view())));
+        cluster.nodes()
+                .forEach(node -> causes.addAll(NodeConcerns.findRootCauses(node, cluster.view())));
         anonymousAccessCause(cluster).ifPresent(causes::add);
         return causes;
     }

@@ -314,7 +314,8 @@ public final class FailureForecaster {
             next =
                     applyInput(
                             next,
-                            new VmInput.SoloStarted(goingSolo.winner(), goingSolo.loser(), List.of()));
+                            new VmInput.SoloStarted(
+                                    goingSolo.winner(), goingSolo.loser(), List.of()));
         }
         // Skip the delay before the VM looks for a new secondary.
         return next instanceof Running running && running.vm().needsSecondServer()

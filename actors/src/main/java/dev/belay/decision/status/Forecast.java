@@ -10,6 +10,7 @@ import java.util.function.Predicate;
 /**
  * A prediction of what would happen if a node failed now. The outcome {@code BOOTS} means that a VM
  * restarts elsewhere.
+ *
  * @param explanation the basis of the prediction, in full sentences
  * @param vmForecasts the affected VMs, in the order in which they would be placed
  */

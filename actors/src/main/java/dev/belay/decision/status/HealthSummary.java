@@ -9,9 +9,10 @@ import java.util.Map;
 
 /**
  * The overall health of the cluster.
+ *
  * @param health {@code HEALTHY} if all VMs are running and protected and nothing needs attention,
- * {@code FAILED} if any VM is down, {@code UNKNOWN} if this node may be isolated, and otherwise
- * {@code DEGRADED}
+ *     {@code FAILED} if any VM is down, {@code UNKNOWN} if this node may be isolated, and otherwise
+ *     {@code DEGRADED}
  * @param summary a one-line description for users
  * @param scope the number of VMs and servers, as text
  * @param concerns the individual problems and notices to show to the operator
@@ -61,7 +62,8 @@ public record HealthSummary(
                 !cluster.isCurrent()
                         ? "This node may be isolated and is showing the last known state"
                         : downVms.isEmpty()
-                                ? drillNotice.map(Concern::title)
+                                ? drillNotice
+                                        .map(Concern::title)
                                         .orElseGet(() ->
                                                 describeRunningVms(
                                                         activeCount,

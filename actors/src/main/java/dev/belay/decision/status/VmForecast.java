@@ -7,12 +7,13 @@ import java.util.Optional;
 
 /**
  * The predicted outcome for one VM if a given node failed now.
+ *
  * @param server the server that would run the VM afterward, if any
  * @param secondCopyServer the best server for the VM's disk mirror or lockstep secondary afterward,
- * if any
+ *     if any
  * @param recoveryMs the duration of the slowest recent failover of the same kind, plus an allowance
- * if the VM must wait for other VMs to boot; empty if there was no such failover, or if the VM
- * would neither restart nor fail over to its lockstep secondary
+ *     if the VM must wait for other VMs to boot; empty if there was no such failover, or if the VM
+ *     would neither restart nor fail over to its lockstep secondary
  * @param explanation a user-facing description of the VM's resulting state
  */
 public record VmForecast(

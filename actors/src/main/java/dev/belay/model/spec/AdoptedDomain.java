@@ -1,6 +1,7 @@
 package dev.belay.model.spec;
 
 import dev.belay.model.WireName;
+
 /**
  * The libvirt domain of an adopted VM. libvirt launches such a VM, but Belay decides where and when
  * it runs.
@@ -11,7 +12,11 @@ import dev.belay.model.WireName;
  * @param flashBytes the size of the UEFI variable store, or 0 if there is none
  */
 public record AdoptedDomain(
-        Driver driver, @WireName("domain") String domainName, String uuid, String definition, long flashBytes) {
+        Driver driver,
+        @WireName("domain") String domainName,
+        String uuid,
+        String definition,
+        long flashBytes) {
     /** The hypervisor that libvirt manages. */
     public enum Driver {
         QEMU,

@@ -7,8 +7,9 @@ import java.util.regex.Pattern;
 /**
  * A guest's network configuration for cloud-init. In a VM specification, these fields are part of
  * the {@code cloudInit} section.
+ *
  * @param refreshNetwork whether cloud-init configures the network at every boot, and so picks up a
- * new MAC address. Empty if the VM predates this setting or a request omits it
+ *     new MAC address. Empty if the VM predates this setting or a request omits it
  * @param networkConfig a network configuration in cloud-init's own format
  * @param address the first NIC's address, with its prefix length
  */

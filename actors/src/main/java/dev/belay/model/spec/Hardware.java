@@ -90,8 +90,10 @@ public record Hardware(
     }
 
     private List<String> resolveFlags(Hardware base, Hardware generated) {
-        var baseAutomaticFlags = base.cpuFlagsOrEmpty().stream().filter(CpuFlags::mayBeAddedAutomatically).toList();
-        var automaticFlags = baseAutomaticFlags.isEmpty() ? generated.cpuFlagsOrEmpty() : baseAutomaticFlags;
+        var baseAutomaticFlags =
+                base.cpuFlagsOrEmpty().stream().filter(CpuFlags::mayBeAddedAutomatically).toList();
+        var automaticFlags =
+                baseAutomaticFlags.isEmpty() ? generated.cpuFlagsOrEmpty() : baseAutomaticFlags;
         return cpuFlags.orElse(base.cpuFlagsOrEmpty()).stream()
                 .flatMap(flag -> flag.equals(AUTO) ? automaticFlags.stream() : Stream.of(flag))
                 .toList();

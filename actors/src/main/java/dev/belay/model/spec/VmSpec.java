@@ -17,25 +17,26 @@ import java.util.stream.Stream;
  * <p>Add any new record component at the end, and give it a default in {@link #of}. Never change
  * that default, because it also applies to VMs that predate the component. See
  * docs/developer/recipes.md for the remaining steps.
+ *
  * @param priority 0 to 1000; higher priorities are placed first when capacity is short
  * @param latencyBudgetMillis the longest time that the guest's packets may wait for the next
- * lockstep checkpoint; if empty, the default from the server's configuration applies
+ *     lockstep checkpoint; if empty, the default from the server's configuration applies
  * @param guestAgent whether the VM has a channel to the guest agent
  * @param screen whether the guest has a graphics card, a keyboard and a mouse. It is empty if a
- * request omits it, or if a stored VM predates this setting
+ *     request omits it, or if a stored VM predates this setting
  * @param guestOs determines the clock and CPU settings
  * @param firmware BIOS or UEFI, which need different machine types. With Secure Boot, UEFI
- * variables are stored on a disk. Otherwise they are kept in guest memory, so they survive a
- * lockstep failover but not a cold start
+ *     variables are stored on a disk. Otherwise they are kept in guest memory, so they survive a
+ *     lockstep failover but not a cold start
  * @param cloudInit the configuration for the guest's first boot
  * @param secureBoot2023 whether each start adds Microsoft's 2023 Secure Boot certificates if they
- * are missing. New VMs already have them
+ *     are missing. New VMs already have them
  * @param vapic whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. With
- * KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty, the
- * VM predates this setting and has the ROM
+ *     KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty,
+ *     the VM predates this setting and has the ROM
  * @param startAfter the VMs that should be up before this VM boots
  * @param adopted present if libvirt launches the VM, in which case the domain definition determines
- * the virtual hardware
+ *     the virtual hardware
  * @param slots see {@link Slots}. A request contains only the bus slots that the user chose
  * @param bootOrder names of disks and CD drives; see {@link BootOrder}
  * @param bootOnce the CD drive to boot from, for the next start only

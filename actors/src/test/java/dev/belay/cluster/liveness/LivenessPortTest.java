@@ -172,7 +172,8 @@ class LivenessPortTest {
     @Test
     void hungProcessWithOpenPortCountsAsSilent() throws IOException {
         try (var hungSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
-            assertProbeReportsSilent(hungSocket.getLocalPort(), hungSocket.getLocalPort(), freePort());
+            assertProbeReportsSilent(
+                    hungSocket.getLocalPort(), hungSocket.getLocalPort(), freePort());
         }
     }
 

@@ -26,7 +26,11 @@ class PeerPollerTest {
         private volatile String lastReply = "";
 
         Poller(int port, EvictionPolicy evictionPolicy) {
-            super(new NodeDirectory(SELF.name(), List.of(SELF, PEER)), port, REQUEST, evictionPolicy);
+            super(
+                    new NodeDirectory(SELF.name(), List.of(SELF, PEER)),
+                    port,
+                    REQUEST,
+                    evictionPolicy);
         }
 
         @Override

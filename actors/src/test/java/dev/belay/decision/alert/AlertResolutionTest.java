@@ -28,7 +28,10 @@ class AlertResolutionTest {
     private Set<ServerName> reportingNodes = Set.of(ALPHA);
 
     private Optional<Alert.Transition> outcome(
-            ObservedClusterBuilder cluster, String concernId, Concern.Kind kind, BackupPlan... plans) {
+            ObservedClusterBuilder cluster,
+            String concernId,
+            Concern.Kind kind,
+            BackupPlan... plans) {
         return new ResolutionChecker(
                         cluster.build(),
                         cluster.build().vmConditions(),
@@ -68,9 +71,12 @@ class AlertResolutionTest {
                         "certificate/alpha",
                         Concern.Kind.ACCESS);
         kindsById.forEach((concernId, kind) ->
-                assertThat(outcome(cluster, concernId, kind)).as(concernId).contains(Alert.Transition.RESOLVED));
+                assertThat(outcome(cluster, concernId, kind))
+                        .as(concernId)
+                        .contains(Alert.Transition.RESOLVED));
         cluster.withFencedServer(ALPHA);
-        kindsById.forEach((concernId, kind) -> assertThat(outcome(cluster, concernId, kind)).as(concernId).isEmpty());
+        kindsById.forEach((concernId, kind) ->
+                assertThat(outcome(cluster, concernId, kind)).as(concernId).isEmpty());
     }
 
     @Test

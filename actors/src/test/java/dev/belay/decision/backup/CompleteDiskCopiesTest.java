@@ -54,7 +54,8 @@ class CompleteDiskCopiesTest {
                 VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN));
         assertThat(CompleteDiskCopies.of(new VmState.Stopped(vm)))
                 .containsExactly(
-                        new BackupJob.OfflineDisks(SECONDARY.server(), VM.spec(), DiskHistory.HAS_RUN));
+                        new BackupJob.OfflineDisks(
+                                SECONDARY.server(), VM.spec(), DiskHistory.HAS_RUN));
         assertThat(CompleteDiskCopies.of(new VmState.Stopped(VM))).isEmpty();
     }
 

@@ -50,7 +50,9 @@ class CheckpointDelayPolicyTest {
     @Test
     void usesPreferredDelayWhenPausesAreShort() {
         for (var pauseMillis : List.of(1, 5, 30, 50, 100, 200)) {
-            assertThat(steadyStateDelays(_ -> pauseMillis)).as("%d ms", pauseMillis).containsExactly(400L);
+            assertThat(steadyStateDelays(_ -> pauseMillis))
+                    .as("%d ms", pauseMillis)
+                    .containsExactly(400L);
         }
         assertThat(nextDelay(Duration.ofMillis(190), 20)).isEqualTo(PREFERRED_DELAY);
     }
@@ -74,7 +76,9 @@ class CheckpointDelayPolicyTest {
     void ignoresSmallChangesInPauseLength() {
         var extendedDelay = Duration.ofMillis(600);
         for (var pauseMillis = 260; pauseMillis <= 360; pauseMillis += 10) {
-            assertThat(nextDelay(extendedDelay, pauseMillis)).as("%d ms", pauseMillis).isEqualTo(extendedDelay);
+            assertThat(nextDelay(extendedDelay, pauseMillis))
+                    .as("%d ms", pauseMillis)
+                    .isEqualTo(extendedDelay);
         }
         assertThat(nextDelay(extendedDelay, 400)).isEqualTo(Duration.ofMillis(800));
     }

@@ -49,9 +49,7 @@ class PeerSilenceDetectorTest {
         var detector =
                 checkRepeatedly(PeerSilenceDetector.startingAt(atMillis(0)), 100, 2000)
                         .updatedDetector();
-        assertThat(
-                        checkRepeatedly(detector.onHeartbeat(atMillis(800)), 800, 3000)
-                                .becameSilent())
+        assertThat(checkRepeatedly(detector.onHeartbeat(atMillis(800)), 800, 3000).becameSilent())
                 .isTrue();
     }
 

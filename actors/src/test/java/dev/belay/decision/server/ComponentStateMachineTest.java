@@ -114,7 +114,9 @@ class ComponentStateMachineTest {
                     .isEqualTo(Health.HEALTHY);
         }
         submitReadings(
-                Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS << ComponentStateMachine.MAX_RECOVERY_DOUBLINGS);
+                Kind.UPLINK,
+                Health.HEALTHY,
+                RECOVERY_POLLS << ComponentStateMachine.MAX_RECOVERY_DOUBLINGS);
         submitReadings(Kind.UPLINK, Health.FAILED, 1);
         submitReadings(Kind.UPLINK, Health.HEALTHY, RECOVERY_POLLS);
         assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);

@@ -83,7 +83,8 @@ class ServerLivenessTest {
     void serverWithHeartbeatsIsHealthyUnlessBothPortsAreClosed() {
         for (var nodeResult : ConnectResult.values()) {
             for (var watchdogResult : ConnectResult.values()) {
-                if (nodeResult == ConnectResult.REFUSED && watchdogResult == ConnectResult.REFUSED) {
+                if (nodeResult == ConnectResult.REFUSED
+                        && watchdogResult == ConnectResult.REFUSED) {
                     continue;
                 }
                 assertThat(

@@ -45,8 +45,8 @@ class ServerSuspicionTest {
      * Returns a report that the server is lost.
      *
      * @param unreachableCount how many of the two servers are unreachable
-     * @param hostsOnlyUnreachablePairs whether the server hosts only lockstep VMs whose other server is
-     *     unreachable too
+     * @param hostsOnlyUnreachablePairs whether the server hosts only lockstep VMs whose other
+     *     server is unreachable too
      */
     private static ServerInput.Lost lostInput(
             int unreachableCount,

@@ -369,6 +369,7 @@ public final class ApiClient implements AutoCloseable {
      * Tries the nodes in order until one responds. For a GET, also tries the next node if a node is
      * busy or returns stale data. If no node does better, stale data is preferred to a "busy"
      * error.
+     *
      * @param failures collects the nodes that did not respond, with the reason
      */
     private <T> Optional<HttpResponse<T>> tryEachNode(

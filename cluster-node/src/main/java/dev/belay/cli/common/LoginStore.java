@@ -76,7 +76,8 @@ public final class LoginStore {
         var logins = read();
         logins.remove(nodeKey(node)); // Reinsert the entry so that the most recent login is last.
         var login = logins.putObject(nodeKey(node)).put(TOKEN_FIELD, sessionToken);
-        certificateFingerprint.ifPresent(fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
+        certificateFingerprint.ifPresent(
+                fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
         write(logins);
     }
 

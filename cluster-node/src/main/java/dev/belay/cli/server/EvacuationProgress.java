@@ -20,6 +20,7 @@ import java.util.StringJoiner;
  * Waits until all VMs have left a server that is entering maintenance mode, and reports their
  * progress on stderr. The node that the CLI polls may lag behind the cluster, so its responses are
  * ignored until they reflect the maintenance request.
+ *
  * @param serverPath the server's API path
  * @param restartVms whether the request allows VMs to be restarted on other servers
  */
@@ -211,7 +212,8 @@ public record EvacuationProgress(
 
     private CliException incompleteEvacuationError(String summary, Map<String, String> statusByVm) {
         var statuses = new StringJoiner("; ");
-        statuses.setEmptyValue("the node that answered this command has not seen the maintenance request yet");
+        statuses.setEmptyValue(
+                "the node that answered this command has not seen the maintenance request yet");
         statusByVm.forEach((vm, status) -> statuses.add(vm + ": " + status));
         return new CliException(
                 "%s: %s.".formatted(summary, statuses),

@@ -43,7 +43,8 @@ public final class SpreadCommand extends ApiCommand implements Callable<Integer>
                 return;
             }
             if (!skipConfirmation) {
-                session.requireConfirmation("Migrate these VMs? Each is unprotected while its disks resync.");
+                session.requireConfirmation(
+                        "Migrate these VMs? Each is unprotected while its disks resync.");
             }
             var body =
                     ApiClient.Content.json(

@@ -14,7 +14,9 @@ public final class AlertCommand extends ApiCommand {
         super(environment);
     }
 
-    @Command(description = "Send a test alert from the node that this command connects to, and report the result.")
+    @Command(
+            description =
+                    "Send a test alert from the node that this command connects to, and report the result.")
     int test() {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("POST", "/alerts/test");

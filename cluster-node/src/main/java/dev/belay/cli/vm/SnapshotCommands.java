@@ -90,7 +90,8 @@ final class SnapshotCommands {
 
         @Option(
                 names = "--deleted",
-                description = "Select the snapshots of deleted VMs, even if a new VM has the same name")
+                description =
+                        "Select the snapshots of deleted VMs, even if a new VM has the same name")
         private boolean forDeletedVms;
 
         @Option(
@@ -142,7 +143,9 @@ final class SnapshotCommands {
 
         private ObjectNode findSnapshotOfDeletedVm(BackupList backupList, String snapshot)
                 throws InterruptedException {
-            var matches = BackupList.filterByNameOrDirectory(backupList.listForDeletedVms(vmName), snapshot);
+            var matches =
+                    BackupList.filterByNameOrDirectory(
+                            backupList.listForDeletedVms(vmName), snapshot);
             if (matches.size() != 1) {
                 throw new CliException(
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
@@ -224,7 +227,8 @@ final class SnapshotCommands {
 
         private String confirmationPrompt(Session session) throws InterruptedException {
             var disksToDetach =
-                    BackupList.filterByNameOrDirectory(new BackupList(session).listForVm(vmName), snapshot)
+                    BackupList.filterByNameOrDirectory(
+                                    new BackupList(session).listForVm(vmName), snapshot)
                             .stream()
                             .flatMap(row -> row.path("detaches").valueStream())
                             .map(JsonNode::asText)
@@ -235,7 +239,9 @@ final class SnapshotCommands {
                             snapshot,
                             disksToDetach.isEmpty()
                                     ? ""
-                                    : ", detaching the disks that were added later (" + disksToDetach + ")");
+                                    : ", detaching the disks that were added later ("
+                                            + disksToDetach
+                                            + ")");
         }
 
         private void undoRevert(Session session) throws InterruptedException {

@@ -334,9 +334,7 @@ public final class VmCommand extends ApiCommand {
         });
     }
 
-    @Command(
-            description =
-                    "Switch a lockstep VM over to its secondary and stop the old primary.")
+    @Command(description = "Switch a lockstep VM over to its secondary and stop the old primary.")
     int switchover(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Mixin WaitOptions waitOptions) {

@@ -48,7 +48,8 @@ final class VmImportCommand extends VmSubcommand {
     @Option(
             names = "--system",
             paramLabel = "<system>",
-            description = "Guest operating system: linux or windows. Required if the source does not specify it")
+            description =
+                    "Guest operating system: linux or windows. Required if the source does not specify it")
     private Optional<String> guestOs = Optional.empty();
 
     @Option(

@@ -22,7 +22,9 @@ public final class AccessFeature {
                 api -> resources(api, accounts),
                 new PeriodicTask("known-accounts", "record that accounts exist", accounts::refresh),
                 new PeriodicTask(
-                        "revoked-sessions", "store logouts", accounts.tokenSessions()::syncRevocations));
+                        "revoked-sessions",
+                        "store logouts",
+                        accounts.tokenSessions()::syncRevocations));
     }
 
     public static List<Resource> resources(ApiContext api, AccountStore accounts) {

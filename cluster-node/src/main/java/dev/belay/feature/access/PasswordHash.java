@@ -82,7 +82,8 @@ final class PasswordHash {
                         CURRENT_COST.iterations(),
                         CURRENT_COST.lanes(),
                         unpadded.encodeToString(salt),
-                        unpadded.encodeToString(computeHash(password, salt, CURRENT_COST, HASH_BYTES)));
+                        unpadded.encodeToString(
+                                computeHash(password, salt, CURRENT_COST, HASH_BYTES)));
     }
 
     /** Returns empty if the text is malformed or its cost is out of bounds. */

@@ -82,7 +82,8 @@ final class Passwords {
                 LOG.warn(
                         "A login failed because the stored password hash is malformed or too expensive. Reset the password: belay user reset <name>");
             }
-            return parsedHash.orElse(PasswordHash.DUMMY).matches(password) && parsedHash.isPresent();
+            return parsedHash.orElse(PasswordHash.DUMMY).matches(password)
+                    && parsedHash.isPresent();
         });
     }
 

@@ -66,11 +66,12 @@ public final class SessionResource implements Resource {
 
     /**
      * The current session as the API shows it.
+     *
      * @param expiresAt empty if the session does not expire
      * @param loginUrl the URL for logging in from other machines, or empty if this node has no
-     * separate listener for remote logins
+     *     separate listener for remote logins
      * @param certificate the fingerprint of the self-signed certificate that this node presents at
-     * that URL
+     *     that URL
      */
     public record SessionView(
             boolean open,

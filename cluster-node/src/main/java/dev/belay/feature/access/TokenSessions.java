@@ -84,8 +84,8 @@ public final class TokenSessions {
     }
 
     /**
-     * Ends a session on this node immediately. If storing the revocation fails, {@link #syncRevocations}
-     * retries.
+     * Ends a session on this node immediately. If storing the revocation fails, {@link
+     * #syncRevocations} retries.
      */
     CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, AuditRecord audit) {
         localRevocations.updateAndGet(current -> current.withRevoked(List.of(session)));

@@ -161,7 +161,8 @@ final class AlertMailer {
             Duration timeout,
             CompletableFuture<String> serverResponse) {
         try {
-            transmit(alert, recipient, Session.getInstance(smtpProperties(timeout)), serverResponse);
+            transmit(
+                    alert, recipient, Session.getInstance(smtpProperties(timeout)), serverResponse);
         } catch (MessagingException | IOException | RuntimeException | LinkageError e) {
             serverResponse.completeExceptionally(e);
         }

@@ -43,8 +43,9 @@ final class AlertOutbox implements AlertChannel {
 
     /**
      * Creates an empty outbox.
+     *
      * @param probeAlert supplies an alert that tests whether a failing destination works again;
-     * used only if no other alert is due
+     *     used only if no other alert is due
      */
     AlertOutbox(
             AlertTransports.Destination destination,
@@ -78,9 +79,11 @@ final class AlertOutbox implements AlertChannel {
      *
      * <p>An opening alert is dropped if its concern has ended and no resolution is queued here,
      * because another node has then already reported the resolution.
+     *
      * @param isSuperseded tests whether a concern has ended even though its ID is listed as open
      */
-    synchronized void suppressOutdated(Set<String> openConcernIds, Predicate<Concern> isSuperseded) {
+    synchronized void suppressOutdated(
+            Set<String> openConcernIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
                 pendingByConcernId.values().stream()
                         .flatMap(List::stream)

@@ -7,9 +7,9 @@ import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.alert.Alert;
-import dev.belay.decision.alert.ResolutionChecker;
 import dev.belay.decision.alert.AlertSenderElection;
 import dev.belay.decision.alert.AlertTracker;
+import dev.belay.decision.alert.ResolutionChecker;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
@@ -164,8 +164,7 @@ final class AlertService {
                 tracker.update(
                         concerns,
                         concern ->
-                                checker
-                                        .outcome(concern)
+                                checker.outcome(concern)
                                         .filter(_ -> !isAboutUntriedChannel(concern)),
                         clock.instant(),
                         senderRole(cluster));

@@ -33,8 +33,9 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
 
     /**
      * A receiver of alerts: the command, the webhook or one mail recipient.
+     *
      * @param testSender sends test alerts; may time out sooner, because a user is waiting for the
-     * result
+     *     result
      */
     record Destination(String name, Sender sender, Sender testSender) {
         Destination(String name, Sender sender) {

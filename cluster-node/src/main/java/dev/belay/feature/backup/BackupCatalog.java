@@ -205,7 +205,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
         if (choices.size() > 1) {
             throw SnapshotResource.conflict(
                     "VM '%s' has %d snapshots or backups named '%s'."
-                            .formatted(vm, choices.size(), QueryParameters.toDisplayText(nameOrPath)),
+                            .formatted(
+                                    vm, choices.size(), QueryParameters.toDisplayText(nameOrPath)),
                     "Specify the directory instead: " + String.join(", ", choices));
         }
         return matches.getFirst();

@@ -54,8 +54,9 @@ final class BackupMonitor {
     /**
      * Waits for the backup's result. Returns empty if the backup was aborted because {@code
      * shouldContinue} returned false.
+     *
      * @param startReply the reply to the request that starts the backup. The caller must give it a
-     * timeout, because this method waits for it indefinitely.
+     *     timeout, because this method waits for it indefinitely.
      */
     Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {

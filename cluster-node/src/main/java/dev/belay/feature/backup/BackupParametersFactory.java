@@ -41,7 +41,10 @@ final class BackupParametersFactory {
                                 spec.name(),
                                 TIMESTAMP_FORMAT.format(now));
         return new BackupParameters(
-                directory, specJsonForRestore(spec, directory), keepCount, directoriesInUse(reader));
+                directory,
+                specJsonForRestore(spec, directory),
+                keepCount,
+                directoriesInUse(reader));
     }
 
     /**

@@ -76,7 +76,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
 
     private HttpResponse list(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        return api.respondWith(toAccessibleViews(api.state(Singletons.BACKUP_PLANS), Caller.of(request)));
+        return api.respondWith(
+                toAccessibleViews(api.state(Singletons.BACKUP_PLANS), Caller.of(request)));
     }
 
     private HttpResponse setPlan(String name, HttpRequest request) {

@@ -29,7 +29,8 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
         }
         var lockId = UUID.randomUUID().toString();
         try {
-            var updatedLocks = updateLocks(new BackupLocks.LockBackup(lockId, backupDirectory, true));
+            var updatedLocks =
+                    updateLocks(new BackupLocks.LockBackup(lockId, backupDirectory, true));
             // Wait until this node has read the cluster log up to the entry that records the lock.
             // Just before the lock was taken, a restore may have created a VM and released its pin.
             // That VM may need the backup, so it must be visible to this node.

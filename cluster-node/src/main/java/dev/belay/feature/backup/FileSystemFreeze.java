@@ -59,7 +59,8 @@ record FileSystemFreeze(
         }
         Reply<RemoteStreams> freezeReply;
         try {
-            freezeReply = HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILES), timeout);
+            freezeReply =
+                    HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILES), timeout);
         } catch (RuntimeException _) {
             freezeReply = Reply.conflict("the guest agent did not respond in time");
         }

@@ -203,7 +203,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
     }
 
-    private static Source<ProgressLine, ?> applyToVerifiedBackup(RestoreAction action, ProgressLine finalLine) {
+    private static Source<ProgressLine, ?> applyToVerifiedBackup(
+            RestoreAction action, ProgressLine finalLine) {
         var fields = finalLine.result();
         return action.run(
                 fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());

@@ -94,8 +94,7 @@ public final class SnapshotRecorder {
                                         failure == null
                                                 ? "The snapshot was canceled"
                                                 : "Lost the connection to the server that was saving it")
-                                .thenCompose(
-                                        cause -> recordOutcome(vm, attempt.asFailed(cause))));
+                                .thenCompose(cause -> recordOutcome(vm, attempt.asFailed(cause))));
     }
 
     private CompletionStage<?> onProgress(

@@ -32,8 +32,8 @@ record EncryptionResource(ApiContext api) implements Resource {
     /**
      * The encryption state as the API shows it.
      *
-     * @param plaintextPortsClosed whether the cluster has decided to reject unencrypted traffic; {@code
-     *     nodes} shows which nodes already do so
+     * @param plaintextPortsClosed whether the cluster has decided to reject unencrypted traffic;
+     *     {@code nodes} shows which nodes already do so
      */
     record EncryptionView(
             @WireName("wanted") boolean enabled,

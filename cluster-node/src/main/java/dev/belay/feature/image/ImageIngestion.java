@@ -162,7 +162,8 @@ record ImageIngestion(
     private Source<ProgressLine, ?> startImport(String name, Path file, AuditRecord auditRecord) {
         return progressOrThrow(
                 hideTemporaryPath(
-                        HandlerGroup.await(importer.add(name, file.toString(), auditRecord)), file));
+                        HandlerGroup.await(importer.add(name, file.toString(), auditRecord)),
+                        file));
     }
 
     static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {

@@ -45,7 +45,8 @@ import org.apache.pekko.stream.javadsl.Source;
  * Serves {@code /images}, which manages the disk templates and ISOs that are replicated to all
  * servers.
  */
-public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> imageTransfer)
+public record ImageResource(
+        ApiContext api, Importer importer, Optional<ImageTransfer> imageTransfer)
         implements Resource {
     private static final String PATH = "/api/v1/images";
     private static final String LIST_IMAGES_HINT = "List images: belay image list, or GET " + PATH;
@@ -113,10 +114,12 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 image.bytes(),
                 image.checksum(),
                 servers.stream()
-                        .filter(server -> problemWithCopy(problemsByServer, server, image).isEmpty())
+                        .filter(server ->
+                                problemWithCopy(problemsByServer, server, image).isEmpty())
                         .toList(),
                 servers.stream()
-                        .filter(server -> !problemWithCopy(problemsByServer, server, image).isEmpty())
+                        .filter(server ->
+                                !problemWithCopy(problemsByServer, server, image).isEmpty())
                         .map(server ->
                                 new MissingCopy(
                                         server, problemWithCopy(problemsByServer, server, image)))

@@ -82,6 +82,7 @@ public final class ImageTransfer {
 
     /**
      * Copies the stream to the file, and verifies its length and checksum.
+     *
      * @param length negative if unknown
      */
     void receive(

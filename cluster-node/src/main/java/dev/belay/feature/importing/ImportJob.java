@@ -68,14 +68,17 @@ final class ImportJob {
                 progressJob.close();
             }
             if (!pendingPlan.isDone()) {
-                progressJob.nonThrowingReporter().reportWaiting("the source to be read and checked");
+                progressJob
+                        .nonThrowingReporter()
+                        .reportWaiting("the source to be read and checked");
             }
             var plan = pendingPlan.join();
             monitor.checkNotAborted();
             Files.createDirectories(stagingDirectory);
             Files.setPosixFilePermissions(
                     stagingDirectory, PosixFilePermissions.fromString("rwx------"));
-            stagingArea.copyDisks(plan, stagingDirectory, monitor, progressJob.nonThrowingReporter());
+            stagingArea.copyDisks(
+                    plan, stagingDirectory, monitor, progressJob.nonThrowingReporter());
             createVms(plan);
         } catch (IOException | RuntimeException e) {
             onFailure(FutureFailures.unwrap(e));
@@ -99,11 +102,14 @@ final class ImportJob {
                     new ImportResource.ImportedVm(
                             ImportedSpecJson.of(specs.get(i)),
                             vm.summary(),
-                            Stream.concat(plan.warnings(vm).stream(), creationWarnings.get(i).stream())
+                            Stream.concat(
+                                            plan.warnings(vm).stream(),
+                                            creationWarnings.get(i).stream())
                                     .toList()));
         }
         progressJob.send(
-                ProgressLine.succeeded(Map.of("server", stagingArea.server().value(), "vms", importedVms)));
+                ProgressLine.succeeded(
+                        Map.of("server", stagingArea.server().value(), "vms", importedVms)));
     }
 
     private void onFailure(Throwable failure) {

@@ -65,7 +65,8 @@ final class ImportedSpecJson {
             case SpecParser.InvalidFields(var errors) ->
                     throw RequestBody.invalidFieldsError(Problem.Code.INVALID_SPEC, errors);
             case SpecParser.ParsedList _, SpecParser.Malformed _ ->
-                    throw new IllegalStateException("Cannot parse the generated specification of " + spec.name());
+                    throw new IllegalStateException(
+                            "Cannot parse the generated specification of " + spec.name());
         };
     }
 

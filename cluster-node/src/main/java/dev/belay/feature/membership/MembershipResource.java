@@ -48,6 +48,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     /**
      * A token with which one node can join.
+     *
      * @param address the address of the existing node that the new node must contact
      */
     public record JoinTokenView(String token, String address, @WireName("end") Instant expiresAt) {}
@@ -313,8 +314,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                         .request(
                                                 Singletons.MEMBERS,
                                                 command,
-                                                caller.map(
-                                                        requester -> requester.auditRecord(command)))
+                                                caller.map(requester ->
+                                                        requester.auditRecord(command)))
                                 : CompletableFuture.completedFuture(
                                         new Reply.Refused<>(
                                                 Reason.UNSUPPORTED,

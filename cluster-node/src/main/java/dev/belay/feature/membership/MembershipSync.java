@@ -56,6 +56,7 @@ final class MembershipSync {
 
     /**
      * Creates the sync, whose {@link #reconcile} method must be called periodically.
+     *
      * @param savedMembers the member list with which this process started
      * @param restart exits this process immediately, so that it restarts with a changed voting role
      * @param leave exits this process without a restart, after the node has been removed

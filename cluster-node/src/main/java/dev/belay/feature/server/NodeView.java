@@ -117,7 +117,9 @@ public record NodeView(
                                 .map(warning -> " " + warning)
                                 .orElse("")
                         + describeFenceAgentError(node)
-                        + maintenance.map(maintenanceView -> " " + maintenanceView.describe(node.name())).orElse(""),
+                        + maintenance
+                                .map(maintenanceView -> " " + maintenanceView.describe(node.name()))
+                                .orElse(""),
                 node.clockAhead().map(offset -> Math.round(offset.toMillis() / 1000.0)),
                 unhealthyComponents(components)
                         .map(Component::health)

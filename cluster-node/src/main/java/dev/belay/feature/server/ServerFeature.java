@@ -28,8 +28,8 @@ public final class ServerFeature {
     /**
      * Returns the feature's HTTP resources.
      *
-     * @param readmitVoter allows a node that lost its copy of the cluster log to start with an empty
-     *     log
+     * @param readmitVoter allows a node that lost its copy of the cluster log to start with an
+     *     empty log
      */
     public static List<Resource> resources(
             ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter) {

@@ -96,7 +96,8 @@ public final class ClusterObserver {
                 node.clockAhead(),
                 node.allowsAnonymousAccess().orElse(false),
                 node.fenceAgentError(),
-                drillPlan.schedule()
+                drillPlan
+                        .schedule()
                         .flatMap(_ -> drillPlan.lastDrillOf(node.name()))
                         .filter(DrillPlan.LastDrill::needsAttention));
     }

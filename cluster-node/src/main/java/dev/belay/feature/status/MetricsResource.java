@@ -65,7 +65,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
      *
      * @param lockstepStatistics covers the VMs whose primary is on this server
      * @param leaseRenewals empty on a witness
-     * @param latestLoad the latest resource usage of each VM; the empty key stands for the server itself
+     * @param latestLoad the latest resource usage of each VM; the empty key stands for the server
+     *     itself
      */
     public record LocalMetrics(
             Supplier<List<LockstepStatistics>> lockstepStatistics,

@@ -47,8 +47,8 @@ final class VersionUpgrader implements UpgradeService {
      * @param upgradeDelay how long all nodes must be up and support the next version before the
      *     automatic upgrade
      * @param livenessPort the port on which the other nodes receive the {@link VersionAnnouncement}
-     * @param minVersionRecorder writes a cluster version to this node's data directory; from then on,
-     *     only builds that support this version may use the directory
+     * @param minVersionRecorder writes a cluster version to this node's data directory; from then
+     *     on, only builds that support this version may use the directory
      */
     VersionUpgrader(
             NodeVersions nodeVersions,

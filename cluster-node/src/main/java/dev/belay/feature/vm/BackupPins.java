@@ -99,7 +99,8 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
             pin(pinId, directory);
             return startOperation
                     .get()
-                    .watchTermination((_, termination) -> renewUntil(pinId, directory, termination));
+                    .watchTermination(
+                            (_, termination) -> renewUntil(pinId, directory, termination));
         } catch (RuntimeException e) {
             unpin(pinId);
             throw e;

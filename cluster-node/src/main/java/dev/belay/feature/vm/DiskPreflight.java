@@ -42,7 +42,9 @@ record DiskPreflight(VmCreationHandler creationHandler) {
                         .map(VmState.Present::vm)
                         .filter(existingVm -> existingVm.spec().name().equals(vm))
                         .flatMap(existingVm -> existingVm.upToDateServers().stream())
-                        .filter(creationHandler.queries().serverQueries().reachableServers()::contains)
+                        .filter(
+                                creationHandler.queries().serverQueries().reachableServers()
+                                        ::contains)
                         .toList();
         var statuses = creationHandler.queries().storageStatus(vm);
         for (var server : requiredServers) {

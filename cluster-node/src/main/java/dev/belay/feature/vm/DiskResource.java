@@ -110,7 +110,8 @@ public record DiskResource(ApiContext api) implements Resource {
     private static boolean inheritsFile(DiskHistory history, DiskFile file) {
         return history.inheritance()
                 .filter(inheritance -> inheritance.vm().equals(file.vm()))
-                .filter(inheritance -> file.firstEpoch().filter(inheritance::includesEpoch).isPresent())
+                .filter(inheritance ->
+                        file.firstEpoch().filter(inheritance::includesEpoch).isPresent())
                 .isPresent();
     }
 

@@ -96,6 +96,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
 
     /**
      * Returns the deleted VM's disks, except for those whose files are known to have been removed.
+     *
      * @param filesByServer the disk files on each server; servers that did not respond are absent
      */
     static VmInput.AvailableDisks findAvailable(

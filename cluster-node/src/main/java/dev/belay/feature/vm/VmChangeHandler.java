@@ -129,7 +129,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                         .sender()
                         .send(
                                 current.name(),
-                                new VmInput.ChangeSpec(specWithWarnings.spec(), Optional.of(current)));
+                                new VmInput.ChangeSpec(
+                                        specWithWarnings.spec(), Optional.of(current)));
         return Responses.json(
                 202,
                 VmView.of(current.name(), newState, creationHandler.reader().view())

@@ -281,8 +281,9 @@ record VmCreationHandler(
 
     /**
      * Validates a specification and fills in missing disk formats.
+     *
      * @param specForServers the version of {@code spec} that each server checks to see whether it
-     * can run the VM. It omits images that the VM no longer reads.
+     *     can run the VM. It omits images that the VM no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         requireNoConflicts(spec, batch);

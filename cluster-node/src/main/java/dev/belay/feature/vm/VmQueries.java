@@ -224,6 +224,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
 
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> storageStatus(VmName vm) {
         return HandlerGroup.await(
-                serverQueries.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
+                serverQueries.askAll(
+                        replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
     }
 }

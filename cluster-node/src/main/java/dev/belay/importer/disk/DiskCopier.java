@@ -152,7 +152,9 @@ final class DiskCopier {
             var byteProgress =
                     new ByteProgress(bytesBefore + (long) (fraction * stepBytes), totalBytes);
             progressStream.reportBytes(
-                    Math.min(MAX_PERCENT, byteProgress.percent()), byteProgress.doneBytes(), totalBytes);
+                    Math.min(MAX_PERCENT, byteProgress.percent()),
+                    byteProgress.doneBytes(),
+                    totalBytes);
         };
     }
 

@@ -234,9 +234,7 @@ record ImageChain(List<Layer> layers) {
             var fileName = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
             var match =
                     directory.isPresent()
-                            ? directory
-                                    .get()
-                                    .find(fileName, VmExport.parentDirectory(child.path()))
+                            ? directory.get().find(fileName, VmExport.parentDirectory(child.path()))
                             : Optional.<Path>empty();
             if (match.isPresent()) {
                 return FileSlice.of(match.get());

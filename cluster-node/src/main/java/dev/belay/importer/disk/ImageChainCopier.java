@@ -112,7 +112,10 @@ final class ImageChainCopier {
         var command =
                 QemuImgCommand.convert(settings)
                         .withLowPriority()
-                        .withoutSmallHoles(estimatedRawBytes(), baseLayers.getFirst().size(), target.toFile().getUsableSpace() - ImportMonitor.RESERVED_BYTES)
+                        .withoutSmallHoles(
+                                estimatedRawBytes(),
+                                baseLayers.getFirst().size(),
+                                target.toFile().getUsableSpace() - ImportMonitor.RESERVED_BYTES)
                         .withDirectWrites(DiskFiles.supportsDirectIo(target))
                         .withArgs("-O", "raw", qemuFilename(), target.toString());
         requireSuccess(

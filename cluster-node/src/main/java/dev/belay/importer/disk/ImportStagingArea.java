@@ -78,8 +78,9 @@ public final class ImportStagingArea {
     /**
      * Reads the VMs that another hypervisor exported to {@code path}, and plans their import. This
      * method blocks.
+     *
      * @param diskOverrides replacement disk files by disk ID; the ID may be empty if there is only
-     * one disk
+     *     one disk
      */
     public ImportPlan readPlan(Path path, ImportOptions options, Map<String, Path> diskOverrides)
             throws IOException {

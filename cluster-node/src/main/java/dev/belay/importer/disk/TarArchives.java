@@ -143,7 +143,8 @@ final class TarArchives {
             var firstBytes = FileSlice.of(file).readFirstBytes(8);
             this.channel = FileChannel.open(file);
             try {
-                var fileStream = new BufferedInputStream(Channels.newInputStream(channel), BUFFER_BYTES);
+                var fileStream =
+                        new BufferedInputStream(Channels.newInputStream(channel), BUFFER_BYTES);
                 this.tar =
                         new TarArchiveInputStream(
                                 limitReads(

@@ -82,12 +82,15 @@ final class VhdxReader {
         long metadataOffset = requireEntry(regionsByGuid, METADATA_GUID).offset();
         var metadata = read(metadataOffset, TABLE_BYTES);
         var metadataItems = parseEntries(metadata, metadata.getShort(10), 32, false);
-        var parameters = read(metadataOffset + requireEntry(metadataItems, PARAMETERS_GUID).offset(), 8);
+        var parameters =
+                read(metadataOffset + requireEntry(metadataItems, PARAMETERS_GUID).offset(), 8);
         blockSize = parameters.getInt(0);
         sectorSize =
-                read(metadataOffset + requireEntry(metadataItems, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
+                read(metadataOffset + requireEntry(metadataItems, SECTOR_SIZE_GUID).offset(), 4)
+                        .getInt(0);
         diskSize =
-                read(metadataOffset + requireEntry(metadataItems, DISK_SIZE_GUID).offset(), 8).getLong(0);
+                read(metadataOffset + requireEntry(metadataItems, DISK_SIZE_GUID).offset(), 8)
+                        .getLong(0);
         if (Integer.bitCount(blockSize) != 1
                 || blockSize < MIB
                 || blockSize > 256 * MIB

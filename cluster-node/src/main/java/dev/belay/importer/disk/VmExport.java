@@ -76,7 +76,10 @@ final class VmExport {
     }
 
     static VmExport open(Path path) throws IOException {
-        var file = Files.isDirectory(path) ? findDescriptionOrArchive(path.toRealPath()) : path.toRealPath();
+        var file =
+                Files.isDirectory(path)
+                        ? findDescriptionOrArchive(path.toRealPath())
+                        : path.toRealPath();
         var wholeFile = FileSlice.of(file);
         var head = wholeFile.readFirstBytes(512);
         if (new String(head, ISO_8859_1).startsWith("VMA\0")
@@ -203,7 +206,8 @@ final class VmExport {
         }
         var chunks = new ArrayList<FileSlice>();
         while (true) {
-            var nextChunk = findFile(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size()));
+            var nextChunk =
+                    findFile(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size()));
             if (nextChunk.isEmpty()) {
                 break;
             }

@@ -83,6 +83,7 @@ public final class Backup {
     /**
      * Starts a backup, and returns once the state of the disks has been captured. Call this on a
      * platform thread, because unresponsive backup storage can block the thread indefinitely.
+     *
      * @param onEarlyFailure runs if this method fails before the disks have been located
      */
     public static Backup start(
@@ -113,8 +114,9 @@ public final class Backup {
 
     /**
      * Removes, in the background, any temporary disk snapshot that an earlier node process left.
+     *
      * @param isNewBackupRunning whether a new backup of the VM is running. If so, that backup
-     * removes the stale snapshot instead.
+     *     removes the stale snapshot instead.
      */
     public static void removeStaleSnapshot(Replica replica, BooleanSupplier isNewBackupRunning) {
         SnapshotHandle.removeStale(replica, isNewBackupRunning);

@@ -36,6 +36,7 @@ final class BackupDiskCopier {
 
     /**
      * Creates a copier.
+     *
      * @param throwIfCanceled called several times a second; throws to cancel the work
      */
     BackupDiskCopier(

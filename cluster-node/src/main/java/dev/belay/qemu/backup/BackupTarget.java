@@ -28,8 +28,9 @@ final class BackupTarget {
     record Mount(String mountPoint, String fileSystem) {
         /**
          * Finds the mount that contains a symlink-free path.
+         *
          * @param mountInfo the lines of /proc/self/mountinfo. Index 3 is the mounted subdirectory,
-         * index 4 is the mount point, and the type and source follow a "-".
+         *     index 4 is the mount point, and the type and source follow a "-".
          */
         static Mount of(Path path, List<String> mountInfo) {
             var bestMatch = new Mount("/", "unknown");

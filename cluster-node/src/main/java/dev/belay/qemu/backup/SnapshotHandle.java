@@ -39,6 +39,7 @@ final class SnapshotHandle {
 
     /**
      * Starts holding the snapshot.
+     *
      * @param onLowSpace receives the reason if the snapshot is removed early
      */
     SnapshotHandle(

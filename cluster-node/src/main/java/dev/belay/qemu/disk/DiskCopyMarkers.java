@@ -38,6 +38,7 @@ final class DiskCopyMarkers {
      * Records that some copies are unused, incomplete or missing writes from an overlay (see {@link
      * Kind}). The marker is written before the copies enter that state, and removed after they have
      * left it.
+     *
      * @param disks the names of the affected disks
      */
     record Marker(Kind kind, Epoch epoch, List<String> disks) {
@@ -63,7 +64,8 @@ final class DiskCopyMarkers {
     }
 
     void writeMarker(VmName vm, Marker marker) throws IOException {
-        DurableFile.write(paths.notReadyMarkerFile(vm), StoredJson.MAPPER.writeValueAsString(marker));
+        DurableFile.write(
+                paths.notReadyMarkerFile(vm), StoredJson.MAPPER.writeValueAsString(marker));
     }
 
     void removeMarker(VmName vm) throws IOException {
@@ -73,14 +75,12 @@ final class DiskCopyMarkers {
     }
 
     static boolean isUnused(Optional<Marker> marker) {
-        return marker.filter(existing -> existing.kind() == Marker.Kind.UNUSED)
-                .isPresent();
+        return marker.filter(existing -> existing.kind() == Marker.Kind.UNUSED).isPresent();
     }
 
     boolean isMarked(VmName vm, Marker.Kind kind, Epoch epoch) throws IOException {
         return readMarker(vm)
-                .filter(existing ->
-                        existing.kind() == kind && existing.epoch().equals(epoch))
+                .filter(existing -> existing.kind() == kind && existing.epoch().equals(epoch))
                 .isPresent();
     }
 

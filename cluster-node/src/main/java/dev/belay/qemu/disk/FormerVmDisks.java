@@ -63,14 +63,16 @@ final class FormerVmDisks {
             restoreSetAsideDirectory(vm, history);
         }
         if (!Files.exists(paths.directory(vm)) && history.inheritance().isPresent()) {
-            inheritFromDifferentlyNamedVm(vm, epoch, history.predecessorEpoch(), history.inheritance().get());
+            inheritFromDifferentlyNamedVm(
+                    vm, epoch, history.predecessorEpoch(), history.inheritance().get());
         }
     }
 
     /**
      * The disks pass through a staging directory, so that the transfer can resume after a crash.
      */
-    private void inheritFromDifferentlyNamedVm(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
+    private void inheritFromDifferentlyNamedVm(
+            VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
             throws IOException {
         var staging = paths.findStagingDirectory(vm, predecessorEpoch, inheritance.vm());
         if (staging.isEmpty()) {
@@ -91,7 +93,9 @@ final class FormerVmDisks {
         var directories = new ArrayList<>(paths.setAsideDirectories(inheritance.vm()));
         directories.add(paths.directory(inheritance.vm()));
         for (var directory : directories) {
-            if (DiskCopyMarkers.firstEpoch(directory).filter(inheritance::includesEpoch).isPresent()) {
+            if (DiskCopyMarkers.firstEpoch(directory)
+                    .filter(inheritance::includesEpoch)
+                    .isPresent()) {
                 return Optional.of(directory);
             }
         }

@@ -119,8 +119,9 @@ public final class QemuImg {
         try {
             var convertCommand =
                     QemuImgCommand.convert(settings)
-                            .withArgs("-W").withoutSmallHoles(neededBytes, sizeBytes(disk), freeBytes)
-.withArgs("-f", disk.format(), "-O", "raw")
+                            .withArgs("-W")
+                            .withoutSmallHoles(neededBytes, sizeBytes(disk), freeBytes)
+                            .withArgs("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
                             .withArgs(image, target.toString());
             run("be copied from " + image, disk.name(), convertCommand.toTool(), neededBytes);
@@ -201,7 +202,12 @@ public final class QemuImg {
         }
         if (!result.isSuccess()) {
             throw new HypervisorException(
-                    "Disk '" + diskName + "' could not " + errorPhrase + ": " + result.errorMessage(),
+                    "Disk '"
+                            + diskName
+                            + "' could not "
+                            + errorPhrase
+                            + ": "
+                            + result.errorMessage(),
                     true);
         }
         return result.output();

@@ -51,6 +51,7 @@ public final class TpmSlots {
     /**
      * Returns the saved state, or empty if no save was ever completed. In that case the second slot
      * is all zeros, because the first save writes it last.
+     *
      * @param content the first bytes of the disk, which contain the slots
      * @throws IOException if a state was saved, but no slot is intact
      */

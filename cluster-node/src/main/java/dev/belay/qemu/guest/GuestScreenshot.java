@@ -23,7 +23,8 @@ public record GuestScreenshot(InputStream image) implements DataChannel {
      * Takes a screenshot.
      *
      * @param accessGrants controls which files the sandboxed QEMU may access
-     * @param tempFile a temporary file for QEMU's output, which is deleted before this method returns
+     * @param tempFile a temporary file for QEMU's output, which is deleted before this method
+     *     returns
      */
     public static GuestScreenshot take(QmpClient qmp, AccessGrants accessGrants, Path tempFile)
             throws IOException {

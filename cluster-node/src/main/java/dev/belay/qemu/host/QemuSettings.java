@@ -7,24 +7,25 @@ import java.time.Duration;
 
 /**
  * The programs, directories and options with which this server runs VMs.
+ *
  * @param qemuBinary {@code qemu-system-x86_64}
  * @param storageDaemon {@code qemu-storage-daemon}
  * @param watchdog the program {@code belay-leash}, which pauses or kills a VM's processes when the
- * server's lease expires
+ *     server's lease expires
  * @param accel {@code kvm}, {@code tcg}, or a colon-separated list in order of preference
  * @param machine a versioned machine type, or {@code pc} for the latest version of QEMU's PC
- * machine type
+ *     machine type
  * @param cpu the CPU model, or empty for QEMU's default
  * @param runDir the directory for sockets and other runtime files, which survives a JVM restart but
- * not a reboot. The path must be short, because socket paths are limited to 107 bytes.
+ *     not a reboot. The path must be short, because socket paths are limited to 107 bytes.
  * @param disksDir the directory for the VMs' local disk copies and overlays
  * @param serverName keeps the names of tap devices and nftables tables unique when two nodes share
- * a kernel
+ *     a kernel
  * @param nbdAddress the address on which storage daemons listen
  * @param livenessPort a port on {@code nbdAddress}, or 0 for none. All watchdogs share it, and
- * other nodes use it to check whether a VM's process is still running.
+ *     other nodes use it to check whether a VM's process is still running.
  * @param killBudget the time allowed for pausing or killing a process. A watchdog acts this long
- * before the lease expires.
+ *     before the lease expires.
  * @param timeout how long to wait for any single program while starting a VM
  */
 @RecordBuilder

@@ -54,6 +54,7 @@ public final class ImageTruncationCheck {
     /**
      * Describes why the image is truncated or unreadable, or returns empty if no problem was found.
      * The caller must prepend the image's name to form a sentence.
+     *
      * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {

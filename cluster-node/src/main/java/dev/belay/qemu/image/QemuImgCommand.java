@@ -42,6 +42,7 @@ public final class QemuImgCommand {
      * Writes zero-filled ranges shorter than 1 MiB as data instead of leaving holes, because each
      * hole slows down later syncs. If the output file might then exceed {@code freeBytes}, this
      * applies only to ranges shorter than 64 KiB.
+     *
      * @param dataBytes the total size of the source's allocated 64 KiB clusters
      */
     public QemuImgCommand withoutSmallHoles(long dataBytes, long diskBytes, long freeBytes) {

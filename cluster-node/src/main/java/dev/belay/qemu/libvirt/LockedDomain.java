@@ -67,6 +67,7 @@ public final class LockedDomain implements AutoCloseable {
      * <p>The claim's {@code appliedHash} is empty during the adoption, and "none" if the VM is
      * adopted but Belay has not yet defined it in libvirt. {@link #redefine} stores the real
      * hashes.
+     *
      * @param isAdopted whether the VM is already registered in the cluster
      */
     public void claim(VmSpec spec, boolean isAdopted) throws IOException {

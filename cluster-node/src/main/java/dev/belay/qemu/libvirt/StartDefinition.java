@@ -59,7 +59,9 @@ public final class StartDefinition {
         var nics = domain.findAll("devices/interface");
         for (int i = 0; i < nics.size(); i++) {
             var nic =
-                    nics.get(i).setAttribute("type", "ethernet").removeAll("source", "target", "vlan");
+                    nics.get(i)
+                            .setAttribute("type", "ethernet")
+                            .removeAll("source", "target", "vlan");
             nic.addChild("target").setAttribute("dev", taps.get(i)).setAttribute("managed", "no");
             if (nic.attribute("model", "type").startsWith("virtio")) {
                 nic.getOrAddChild("driver").setAttribute("name", "qemu");

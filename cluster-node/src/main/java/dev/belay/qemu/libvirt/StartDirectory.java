@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  *
  * <p>AppArmor lets every VM access every start directory. Each directory therefore has a random
  * name, which other VMs cannot guess.
+ *
  * @param ticket the random name of the directory and of the ticket file
  */
 public record StartDirectory(String ticket) {

@@ -21,7 +21,8 @@ public final class CheckpointTracker {
     /** Allows for checkpoints that are occasionally late on a busy machine. */
     private static final long OVERDUE_MARGIN_NANOS = 500_000_000;
 
-    private record Checkpoint(long stoppedAtNanos, long resumedAtNanos, boolean causedByDivergence) {
+    private record Checkpoint(
+            long stoppedAtNanos, long resumedAtNanos, boolean causedByDivergence) {
         private long pauseNanos() {
             return resumedAtNanos - stoppedAtNanos;
         }

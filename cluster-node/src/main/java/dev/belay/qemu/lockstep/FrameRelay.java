@@ -49,6 +49,7 @@ final class FrameRelay {
     private static final Duration TICKET_INTERVAL = Duration.ofMillis(10);
 
     private static final Duration IDLE_POLL_INTERVAL = Duration.ofMillis(100);
+
     /**
      * How often to send a probe packet, which measures the size of the header that QEMU puts before
      * each frame.

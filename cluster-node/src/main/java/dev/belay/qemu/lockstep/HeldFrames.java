@@ -183,7 +183,9 @@ final class HeldFrames {
      */
     List<ByteBuffer> releaseUpTo(long maxFrameNumber) {
         var messages = new ArrayList<ByteBuffer>();
-        while (qemuHeaderBytes >= 0 && !queue.isEmpty() && queue.getFirst().number() <= maxFrameNumber) {
+        while (qemuHeaderBytes >= 0
+                && !queue.isEmpty()
+                && queue.getFirst().number() <= maxFrameNumber) {
             var packet = queue.removeFirst().packet();
             queuedBytes -= packet.limit() + FRAME_OVERHEAD_BYTES;
             int length = packet.limit() - SOCKET_HEADER_BYTES;

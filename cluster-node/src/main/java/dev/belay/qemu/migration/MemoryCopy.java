@@ -79,7 +79,8 @@ public final class MemoryCopy {
                 passCount = reportedPassCount;
                 qmp.run(
                         "migrate-set-parameters",
-                        QmpClient.arguments().put("downtime-limit", downtimeLimitMillis(passCount)));
+                        QmpClient.arguments()
+                                .put("downtime-limit", downtimeLimitMillis(passCount)));
             }
             Await.sleepMillis(4);
         }

@@ -119,7 +119,8 @@ public final class DiskComparison {
      * Marks chunks in a block node's {@link PairQemuArguments#diffBitmapName} bitmap. QMP cannot
      * set bits directly, so this method writes to a null disk and merges that disk's bitmap.
      */
-    public void markDirty(int diskIndex, String blockNode, ChunkSet chunks, Runnable throwIfAborted) {
+    public void markDirty(
+            int diskIndex, String blockNode, ChunkSet chunks, Runnable throwIfAborted) {
         var scratchNode = PairQemuArguments.scratchNodeName(diskIndex, peerEpoch);
         qmp.run(
                 "blockdev-add",

@@ -148,7 +148,8 @@ public final class DiskSyncJobs {
             // Check the peer again, because comparing the disks may have taken a long time.
             PeerReachability.requireReachable(peerAddress);
         }
-        localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmapNames(localNode)));
+        localNodeNames()
+                .forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmapNames(localNode)));
         // Always copy the tiny internal disks (UEFI flash and TPM state) in full. Their bitmaps may
         // have missed a write: QEMU does not retry a failed write to the UEFI flash, and the TPM's
         // disk is written even while the guest is paused.
@@ -255,7 +256,8 @@ public final class DiskSyncJobs {
                         .put("job-id", PairQemuArguments.resyncJobId(diskIndex, peerEpoch))
                         .put(
                                 "device",
-                                QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch()))
+                                QemuCommand.localCopyNodeName(
+                                        diskIndex, manifest.replicaId().epoch()))
                         .put("target", PairQemuArguments.resyncNodeName(diskIndex, peerEpoch))
                         .put("sync", "bitmap")
                         .put("bitmap", bitmap)
@@ -279,7 +281,8 @@ public final class DiskSyncJobs {
     public String awaitReady(SyncProgressTracker progress, Runnable throwIfAborted) {
         progress.reportPercent(0);
         progress.resetStallTimer();
-        var peerProbe = new PeerProbe(() -> targetNodeFactory.create(diskIndexes.getFirst(), "probe"));
+        var peerProbe =
+                new PeerProbe(() -> targetNodeFactory.create(diskIndexes.getFirst(), "probe"));
         while (true) {
             throwIfAborted.run();
             var status = checkStatus();
@@ -340,8 +343,7 @@ public final class DiskSyncJobs {
         for (var diskIndex : diskIndexes) {
             var mirrorJob =
                     requireActive(
-                            jobs.get(PairQemuArguments.copyJobId(diskIndex, peerEpoch)),
-                            diskIndex);
+                            jobs.get(PairQemuArguments.copyJobId(diskIndex, peerEpoch)), diskIndex);
             boolean isResyncing = resyncingIndexes.contains(diskIndex);
             var job =
                     isResyncing
@@ -394,7 +396,8 @@ public final class DiskSyncJobs {
                                     .allMatch(diskIndex -> isResyncConcluded(jobs, diskIndex));
                         });
         if (!ended) {
-            throw syncFailure(resyncedIndexes.getFirst(), "timed out waiting for the job to finish");
+            throw syncFailure(
+                    resyncedIndexes.getFirst(), "timed out waiting for the job to finish");
         }
         resyncingIndexes = List.of();
         for (var diskIndex : resyncedIndexes) {

@@ -45,9 +45,10 @@ public final class MirrorMonitor {
 
     /**
      * Creates a monitor.
+     *
      * @param timeout how long the mirror's storage daemon may be unresponsive
      * @param hadQuorumContactSince tests whether this server has had contact with the quorum since
-     * the given {@code System.nanoTime} value
+     *     the given {@code System.nanoTime} value
      */
     public MirrorMonitor(
             PairAddress mirrorAddress,

@@ -60,7 +60,10 @@ public final class ForwardRules {
             } else if (chainMatcher.find()) {
                 chain = chainMatcher.group(1);
             } else {
-                tableRules.rulesByChain.computeIfAbsent(chain, _ -> new ArrayList<>()).add(line.strip());
+                tableRules
+                        .rulesByChain
+                        .computeIfAbsent(chain, _ -> new ArrayList<>())
+                        .add(line.strip());
             }
         }
         return blockingTables;

@@ -89,6 +89,7 @@ public final class LinkEditor implements AutoCloseable {
     /**
      * Creates a VXLAN tunnel that is down and is not bound to an underlying device. If a packet is
      * too large for the route, the kernel notifies the sender or fragments the packet.
+     *
      * @param vxlanId 24 bits; must match at both ends
      */
     public void createTunnel(

@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Drops a guest's outgoing packets in the kernel unless the guest's server holds a valid lease
- * (safety rule 10). A lease is the short-lived permission to run VMs. A lockstep peer can extend that
- * permission for its own VM (safety rule 14).
+ * (safety rule 10). A lease is the short-lived permission to run VMs. A lockstep peer can extend
+ * that permission for its own VM (safety rule 14).
  *
  * <p>An ingress chain on each tap device drops all packets unless the tap is in the nftables set
  * {@code open}. The kernel removes each tap from that set by the time the permission expires. A

@@ -77,8 +77,7 @@ public final class ChecksumProvider {
             }
             if (BulkQueue.isLarge(totalBytes, BulkQueue.Urgency.RESYNC)) {
                 var queueTicket = SyncTicket.of(INCOMING_SYNCS, spec, purpose);
-                startOffer(
-                        settings, replica, exporterQmp, hasData, Optional.of(queueTicket));
+                startOffer(settings, replica, exporterQmp, hasData, Optional.of(queueTicket));
             } else if (hasData) {
                 startOffer(settings, replica, exporterQmp, true, Optional.empty());
             }

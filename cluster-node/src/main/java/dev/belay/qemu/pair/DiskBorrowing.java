@@ -89,7 +89,8 @@ final class DiskBorrowing {
         return diskIndexes.stream()
                 .anyMatch(diskIndex ->
                         node.equals(PairQemuArguments.localNodeName(diskIndex, mirrorEpoch))
-                                || node.equals(QemuCommand.localCopyNodeName(diskIndex, localEpoch)));
+                                || node.equals(
+                                        QemuCommand.localCopyNodeName(diskIndex, localEpoch)));
     }
 
     private void switchDisk(int diskIndex, Map<String, Map<String, String>> blockNodes) {

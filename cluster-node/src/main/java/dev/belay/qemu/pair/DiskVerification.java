@@ -151,8 +151,8 @@ public final class DiskVerification {
         return differingBytes;
     }
 
-    private int countDifferingSectors(NbdClient localDisk, NbdClient peerDisk, long offset, int length)
-            throws IOException {
+    private int countDifferingSectors(
+            NbdClient localDisk, NbdClient peerDisk, long offset, int length) throws IOException {
         var localData = localDisk.read(offset, length);
         byte[] peerData;
         try {
@@ -185,9 +185,8 @@ public final class DiskVerification {
     }
 
     /**
-     * Reports the peer as lost, so that the cluster stops treating the peer's copy as valid
-     * (safety rule 2). The subsequent resync repairs the differences. Must run on the VM's work
-     * queue.
+     * Reports the peer as lost, so that the cluster stops treating the peer's copy as valid (safety
+     * rule 2). The subsequent resync repairs the differences. Must run on the VM's work queue.
      */
     public void markPeerOutdated() {
         markMismatchedChunksDirty();

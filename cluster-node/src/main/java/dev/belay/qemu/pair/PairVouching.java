@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
  * Lets the two replicas of a lockstep VM keep running without a lease, the cluster's short-lived
  * permission to run VMs. A watchdog normally pauses a replica when the lease expires. Each replica
  * <em>vouches</em> for its peer by confirming that lockstep is intact, which extends the peer's
- * watchdog deadline (safety rule 14). Vouching starts only after the cluster has committed the pair's
- * lockstep state.
+ * watchdog deadline (safety rule 14). Vouching starts only after the cluster has committed the
+ * pair's lockstep state.
  */
 public final class PairVouching {
     private static final Logger log = LoggerFactory.getLogger(PairVouching.class);
@@ -97,9 +97,9 @@ public final class PairVouching {
      * beyond the time that the peer has vouched for. This method blocks.
      *
      * <p>This is safe because the cluster never takes lease expiry as proof that a lockstep replica
-     * has terminated (safety rules 14, 22). The extension must be shorter than the time for which the
-     * cluster waits until every deadline extended by vouching has passed. Lease expiry blocks the
-     * guest's network output regardless (safety rule 10).
+     * has terminated (safety rules 14, 22). The extension must be shorter than the time for which
+     * the cluster waits until every deadline extended by vouching has passed. Lease expiry blocks
+     * the guest's network output regardless (safety rule 10).
      */
     public void keepAliveForRestart(Duration extension) throws IOException {
         var qmp = member.replica().qmp();

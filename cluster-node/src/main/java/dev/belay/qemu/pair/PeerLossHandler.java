@@ -136,8 +136,8 @@ public final class PeerLossHandler {
 
     /**
      * Reports any loss recorded by the previous node process. The peer may have taken over in the
-     * meantime, so output stays blocked until the cluster decides which replica continues
-     * (safety rule 23).
+     * meantime, so output stays blocked until the cluster decides which replica continues (safety
+     * rule 23).
      */
     void restoreFromMarker() {
         if (member.state().stage() == PairState.Stage.LEADING && Files.exists(peerLostMarker())) {

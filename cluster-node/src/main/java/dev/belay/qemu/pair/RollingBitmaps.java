@@ -74,7 +74,8 @@ final class RollingBitmaps {
     }
 
     /** The older bitmap is the one with more dirty bytes. */
-    private static void flushPeerAndClearOlderBitmap(PairMember member, int diskIndex) throws IOException {
+    private static void flushPeerAndClearOlderBitmap(PairMember member, int diskIndex)
+            throws IOException {
         var qmp = member.qmp();
         var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, member.state().peer().epoch());
         var dirtyBytes = qmp.dirtyBytesByBitmap(quorumNode);

@@ -57,7 +57,8 @@ public final class BootIndexes {
     private static Optional<Slots.Device> oneTimeBootDrive(VmSpec spec) {
         return Slots.cdroms(spec)
                 .filter(drive ->
-                        spec.kernelBoot().isEmpty() && spec.bootOnce().equals(Optional.of(drive.id())))
+                        spec.kernelBoot().isEmpty()
+                                && spec.bootOnce().equals(Optional.of(drive.id())))
                 .findFirst();
     }
 }

@@ -143,7 +143,8 @@ public final class CloudInitSeedIso {
         putBothEndianInt(descriptor, pathTable(ByteOrder.LITTLE_ENDIAN).length);
         descriptor.order(ByteOrder.LITTLE_ENDIAN).putInt(PATH_TABLE_BLOCK).putInt(0);
         descriptor.order(ByteOrder.BIG_ENDIAN).putInt(PATH_TABLE_BLOCK + 1).putInt(0);
-        putDirectoryRecord(descriptor, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
+        putDirectoryRecord(
+                descriptor, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
         // The volume set, publisher, preparer and application IDs, and three file IDs, are left
         // blank.
         putPaddedText(descriptor, "", 4 * 128 + 3 * 37);

@@ -35,7 +35,8 @@ public final class DiskNodes {
         return List.of(
                 fileNode(disk, "file" + diskIndex, path),
                 exclusiveLockNode(disk, diskIndex).put("image", "file" + diskIndex),
-                blockNode(disk, DiskFiles.formatOf(disk), "leg" + diskIndex).put("file", "lock" + diskIndex));
+                blockNode(disk, DiskFiles.formatOf(disk), "leg" + diskIndex)
+                        .put("file", "lock" + diskIndex));
     }
 
     static ObjectNode forFastPath(String nodeName, DiskSpec disk, int diskIndex, Path path) {

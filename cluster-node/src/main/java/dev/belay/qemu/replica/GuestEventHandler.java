@@ -50,8 +50,9 @@ final class GuestEventHandler {
 
     /**
      * Creates the handler.
+     *
      * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
-     * allowed
+     *     allowed
      * @param diskFileLookup returns a disk's file by index, or empty if it is on another server
      */
     GuestEventHandler(

@@ -49,8 +49,9 @@ public final class LibvirtGuest {
     /**
      * Starts a paused QEMU through libvirt and returns its process, which is found by a unique
      * argument on its command line.
+     *
      * @param extraArgs QEMU arguments that define the disks' block nodes, plus {@code -incoming}
-     * for a migration target
+     *     for a migration target
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> extraArgs)
             throws IOException {

@@ -424,18 +424,22 @@ public final class QemuCommand {
         var args = new ArrayList<>(localCopyArgs(settings, epoch, spec, index, nbdPort));
         args.addAll(
                 topNodeArgs(
-                        index, localCopyNodeName(index, epoch), spec.disks().get(index).readOnly()));
+                        index,
+                        localCopyNodeName(index, epoch),
+                        spec.disks().get(index).readOnly()));
         return args;
     }
 
     public static List<String> localCopyArgs(
             QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
-        return List.of("-blockdev", localCopyNode(settings, epoch, spec, index, nbdPort).toString());
+        return List.of(
+                "-blockdev", localCopyNode(settings, epoch, spec, index, nbdPort).toString());
     }
 
     public static ObjectNode localCopyNode(
             QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
-        return namedLocalCopyNode(localCopyNodeName(index, epoch), settings, epoch, spec, index, nbdPort);
+        return namedLocalCopyNode(
+                localCopyNodeName(index, epoch), settings, epoch, spec, index, nbdPort);
     }
 
     /**

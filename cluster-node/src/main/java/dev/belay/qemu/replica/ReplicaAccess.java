@@ -149,7 +149,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var grants = new ArrayList<AccessGrant>();
         spec().mirroredDiskIndexes()
                 .forEach(diskIndex ->
-                        grants.add(AccessGrant.write(replica.files().checksumExchangeFile(diskIndex))));
+                        grants.add(
+                                AccessGrant.write(
+                                        replica.files().checksumExchangeFile(diskIndex))));
         if (spec().isMirrored()) {
             grants.add(AccessGrant.write(new DiskCopyPaths(settings).flushCounter(spec().name())));
         }

@@ -228,7 +228,8 @@ public final class ReplicaCleaner {
     }
 
     private static boolean refersToDirectory(List<String> arguments, String directoryPrefix) {
-        var identityArg = StartDefinition.IDENTITY_ARG_PREFIX + QemuCommand.escapeOption(directoryPrefix);
+        var identityArg =
+                StartDefinition.IDENTITY_ARG_PREFIX + QemuCommand.escapeOption(directoryPrefix);
         var qmpArg = "socket,id=qmp0,path=" + QemuCommand.escapeOption(directoryPrefix);
         for (var i = 0; i < arguments.size(); i++) {
             if (arguments.get(i).startsWith(qmpArg)

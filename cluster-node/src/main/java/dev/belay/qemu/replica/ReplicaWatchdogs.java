@@ -13,8 +13,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Controls the watchdogs of a {@link Replica}'s processes: QEMU, the storage daemon and the TPM
  * emulator. Each watchdog pauses or kills its process by a deadline. The deadline is extended
- * whenever the server's lease is renewed, or a peer confirms that lockstep is intact (safety rule 9).
- * Deadlines are {@link BootClock} times in nanoseconds.
+ * whenever the server's lease is renewed, or a peer confirms that lockstep is intact (safety rule
+ * 9). Deadlines are {@link BootClock} times in nanoseconds.
  */
 public final class ReplicaWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(ReplicaWatchdogs.class);

@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Controls the domain of a Xen guest (safety rule 32). A {@link Replica} needs a main process, but a
- * domain is not a process. The storage daemon takes that role. When the daemon's {@link Watchdog}
+ * Controls the domain of a Xen guest (safety rule 32). A {@link Replica} needs a main process, but
+ * a domain is not a process. The storage daemon takes that role. When the daemon's {@link Watchdog}
  * stops the daemon, it also stops the domain. All methods block.
  */
 public record XenGuest(Replica replica) {
@@ -140,7 +140,8 @@ public record XenGuest(Replica replica) {
             for (var loopDevice : loopDevices) {
                 var backingFileAttribute = loopDevice.resolve("loop/backing_file");
                 if (Files.exists(backingFileAttribute)
-                        && Files.readString(backingFileAttribute).startsWith(directory.path() + "/")) {
+                        && Files.readString(backingFileAttribute)
+                                .startsWith(directory.path() + "/")) {
                     Tool.run(
                             COMMAND_TIMEOUT,
                             List.of("losetup", "--detach", "/dev/" + loopDevice.getFileName()));

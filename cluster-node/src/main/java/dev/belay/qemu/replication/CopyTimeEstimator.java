@@ -36,6 +36,7 @@ public final class CopyTimeEstimator {
 
     /**
      * Records progress and updates the estimate. A transfer may have several stages.
+     *
      * @param copiedBytes the bytes copied in the current stage
      * @param remainingBytes the bytes left in all stages
      * @param now the time on a monotonic clock

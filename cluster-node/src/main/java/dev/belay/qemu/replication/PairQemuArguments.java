@@ -395,7 +395,8 @@ public final class PairQemuArguments {
     // --- The primary's nodes -------------------------------------------------------------------
 
     /** Returns a node that connects to a disk that the secondary's QEMU exports. */
-    public static ObjectNode secondaryDiskNode(String nodeName, int diskIndex, PairAddress peerAddress) {
+    public static ObjectNode secondaryDiskNode(
+            String nodeName, int diskIndex, PairAddress peerAddress) {
         return QemuCommand.nbdNode(
                 nodeName,
                 peerAddress.host(),

@@ -51,7 +51,8 @@ public final class PairQmp {
         this(replicaId, currentClient, DEFAULT_TIMEOUT);
     }
 
-    private PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> currentClient, Duration timeout) {
+    private PairQmp(
+            ReplicaId replicaId, Supplier<@Nullable QmpClient> currentClient, Duration timeout) {
         this.replicaId = replicaId;
         this.currentClient = currentClient;
         this.timeout = timeout;

@@ -16,8 +16,8 @@ import java.util.Optional;
  * has no such file.
  *
  * @param secondaryAddress the address on which the secondary listens
- * @param lockstepCommitted whether the cluster has committed that the pair is in lockstep
- *     (safety rule 14)
+ * @param lockstepCommitted whether the cluster has committed that the pair is in lockstep (safety
+ *     rule 14)
  * @param keepAliveDeadline the end of the grace period that lets this replica keep running during a
  *     node restart, in CLOCK_BOOTTIME nanoseconds. The peer may have a grace period too.
  */

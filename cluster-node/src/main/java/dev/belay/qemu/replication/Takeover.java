@@ -89,6 +89,7 @@ public final class Takeover {
 
     /**
      * Creates a takeover without starting it.
+     *
      * @param lockstepObserved whether this process has seen QEMU enter lockstep
      */
     public Takeover(
@@ -325,8 +326,8 @@ public final class Takeover {
     }
 
     /**
-     * Tracks the disks whose overlays are not merged yet (safety rule 18), and keeps the guest paused
-     * during the merge.
+     * Tracks the disks whose overlays are not merged yet (safety rule 18), and keeps the guest
+     * paused during the merge.
      */
     private final class OverlayMerge {
         private final PairQmp qmp;

@@ -38,6 +38,7 @@ public record AccessGrants(Path file) {
 
     /**
      * Replaces the grants for one purpose. Open files and connections stay usable.
+     *
      * @param purpose a label without spaces
      */
     public void set(String purpose, List<AccessGrant> grants) {

@@ -9,8 +9,8 @@ import java.nio.file.Path;
 
 /**
  * Tracks a QEMU process that was killed but cannot exit, because it is blocked on a hung disk. The
- * VM's local files must not be reused until the process has exited (safety rule 19). Until then, the
- * process's pending writes may still modify those files, and no file lock prevents that.
+ * VM's local files must not be reused until the process has exited (safety rule 19). Until then,
+ * the process's pending writes may still modify those files, and no file lock prevents that.
  */
 public final class StuckQemu {
     private StuckQemu() {}

@@ -63,7 +63,8 @@ class UpdateCommandTest {
      * previous release does not support that version, so a rollback is no longer safe.
      */
     @Test
-    void refusesRollbackAfterNextClusterVersionIsAcknowledged(@TempDir Path home) throws IOException {
+    void refusesRollbackAfterNextClusterVersionIsAcknowledged(@TempDir Path home)
+            throws IOException {
         installTwoReleases(home);
         requiredVersion = new RequiredClusterVersion(3, "0.3.0");
 

@@ -68,8 +68,8 @@ class TokenSessionsTest {
                 fakeCluster, fakeCluster, () -> now, Optional.of(directory.resolve(name)));
     }
 
-    private HttpResponse sendWithHeader(TokenSessions node, HttpRequest request, String header, String value)
-            throws Exception {
+    private HttpResponse sendWithHeader(
+            TokenSessions node, HttpRequest request, String header, String value) throws Exception {
         cluster.tokenSessions = node;
         var peer = RemoteAddress.create(InetAddress.ofLiteral("192.0.2.7"));
         return cluster.api(
@@ -85,16 +85,21 @@ class TokenSessionsTest {
 
     private String logIn() throws Exception {
         var response =
-                sendWithHeader(alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
+                sendWithHeader(
+                        alpha, HttpRequest.POST(SESSION_PATH), "Authorization", "Bearer " + TOKEN);
         return response.getHeader("Set-Cookie").orElseThrow().value().split(";", 2)[0];
     }
 
     private int logOut(String cookie) throws Exception {
-        return sendWithHeader(alpha, HttpRequest.DELETE(SESSION_PATH), "Cookie", cookie).status().intValue();
+        return sendWithHeader(alpha, HttpRequest.DELETE(SESSION_PATH), "Cookie", cookie)
+                .status()
+                .intValue();
     }
 
     private int sessionHttpStatus(TokenSessions node, String cookie) throws Exception {
-        return sendWithHeader(node, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).status().intValue();
+        return sendWithHeader(node, HttpRequest.GET(SESSION_PATH), "Cookie", cookie)
+                .status()
+                .intValue();
     }
 
     @Test
@@ -102,7 +107,8 @@ class TokenSessionsTest {
         var cookie = logIn();
         var body =
                 (HttpEntity.Strict)
-                        sendWithHeader(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).entity();
+                        sendWithHeader(beta, HttpRequest.GET(SESSION_PATH), "Cookie", cookie)
+                                .entity();
         assertThat(body.getData().utf8String()).contains("2026-11-01T20:00:00Z");
 
         now = Instant.parse("2026-11-01T19:59:59Z");

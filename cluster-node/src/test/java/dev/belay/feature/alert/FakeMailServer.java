@@ -22,7 +22,10 @@ import javax.net.ssl.SSLSocket;
 final class FakeMailServer implements AutoCloseable {
     /** The credentials are empty if the client did not authenticate. */
     record Mail(
-            boolean isEncrypted, String base64Credentials, List<String> recipients, List<String> lines) {
+            boolean isEncrypted,
+            String base64Credentials,
+            List<String> recipients,
+            List<String> lines) {
         String header(String name) {
             return lines.stream()
                     .takeWhile(line -> !line.isEmpty())
@@ -119,7 +122,11 @@ final class FakeMailServer implements AutoCloseable {
                         lines.add(dataLine);
                     }
                     receivedMails.add(
-                            new Mail(isEncrypted, base64Credentials, List.copyOf(recipients), lines));
+                            new Mail(
+                                    isEncrypted,
+                                    base64Credentials,
+                                    List.copyOf(recipients),
+                                    lines));
                     sendLine(client, "250 2.0.0 queued as 4711");
                 }
                 default -> sendLine(client, "250 ok");

@@ -122,7 +122,8 @@ class ImportApiTest {
 
     @ParameterizedTest
     @EnumSource
-    void importsSameDiskFromEveryFormatWithoutChangingExport(ExportWriter.Format format) throws IOException {
+    void importsSameDiskFromEveryFormatWithoutChangingExport(ExportWriter.Format format)
+            throws IOException {
         var path = exportWriter.write(format);
         var originalChecksums = exportChecksums();
 
@@ -134,7 +135,8 @@ class ImportApiTest {
         assertThat(spec.disks().getFirst().sizeMiB()).isEqualTo(12);
         assertThat(stagedFiles())
                 .containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
-        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.sourceDisk())).isEqualTo(-1);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.sourceDisk()))
+                .isEqualTo(-1);
         assertThat(exportChecksums()).isEqualTo(originalChecksums);
     }
 
@@ -207,7 +209,8 @@ class ImportApiTest {
 
     private void assertImported(String response) throws IOException {
         assertThat(response).contains("\"done\":true", "\"totalBytes\"");
-        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.sourceDisk())).isEqualTo(-1);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.sourceDisk()))
+                .isEqualTo(-1);
     }
 
     @Test
@@ -278,7 +281,8 @@ class ImportApiTest {
 
     private Path repackOva(String script) throws IOException {
         var ova = exportWriter.write(ExportWriter.Format.OVA);
-        runShellInExportDirectory("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
+        runShellInExportDirectory(
+                "mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
         return ova;
     }
 
@@ -421,7 +425,8 @@ class ImportApiTest {
         var base = vmx.resolveSibling("base.vmdk");
         Files.writeString(
                 base,
-                Files.readString(base).replace("base-flat.vmdk", exportWriter.sourceDisk().toString()));
+                Files.readString(base)
+                        .replace("base-flat.vmdk", exportWriter.sourceDisk().toString()));
         assertRefused(vmx, exportWriter.sourceDisk().toString(), "not a regular file inside");
 
         var xml = exportWriter.write(ExportWriter.Format.LIBVIRT);
@@ -453,7 +458,9 @@ class ImportApiTest {
 
     @Test
     void refusesDiskWhoseUnpackedSizeExceedsFreeSpace() throws IOException {
-        Files.write(exportWriter.sourceDisk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
+        Files.write(
+                exportWriter.sourceDisk(),
+                "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
         freeSpace = _ -> (1L << 30) + 32 * MIB;
         assertRefused(exportWriter.write(ExportWriter.Format.OVA), "need 64 MiB", "Free up space");
 

@@ -118,7 +118,8 @@ class DamagedFilesTest {
     void readsOrRejectsDamagedCheckpointWithoutCrashing() throws IOException {
         var random = new Random(4);
         var checkpoint =
-                writeCheckpoint(writeRandomDisk("before", random, 4), writeRandomDisk("after", random, 4));
+                writeCheckpoint(
+                        writeRandomDisk("before", random, 4), writeRandomDisk("after", random, 4));
         var structureOffsets =
                 List.of(
                         64 << 10,

@@ -16,7 +16,9 @@ class UefiVariablesTest {
 
     private static byte[] createStore(int sizeBytes) {
         var store =
-                ByteBuffer.allocate(sizeBytes).order(ByteOrder.LITTLE_ENDIAN).putShort(48, (short) 72);
+                ByteBuffer.allocate(sizeBytes)
+                        .order(ByteOrder.LITTLE_ENDIAN)
+                        .putShort(48, (short) 72);
         store.position(72)
                 .put(UefiVariables.guid("aaf32c78-947b-439a-a180-2e144ec37792"))
                 .putInt(sizeBytes - 72)

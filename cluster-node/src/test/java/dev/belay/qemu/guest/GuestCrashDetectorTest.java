@@ -85,7 +85,9 @@ class GuestCrashDetectorTest {
         appendToConsole(PANIC);
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP - 1);
         appendToConsole("booting\n");
-        assertThat(detector.findProblem()).as("a few reboots are normal during installation").isEmpty();
+        assertThat(detector.findProblem())
+                .as("a few reboots are normal during installation")
+                .isEmpty();
 
         appendToConsole(PANIC + "[    1.932] Rebooting in 1 seconds..\r\n");
         simulateResets(1);

@@ -1,7 +1,5 @@
 package dev.belay.qemu.image;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.qemu.TestProgram;
@@ -11,6 +9,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class QemuImgCommandTest {
     private static QemuSettings settingsWithFakeQemuImg(Path directory, String script) {
@@ -30,8 +30,7 @@ class QemuImgCommandTest {
                         .withLowPriority("-n", "39")
                         .withDirectWrites(true)
                         .withArgs("my disk");
-        assertThat(command.toTool().run().output())
-                .isEqualTo("convert|-p|-t|none|my disk|19\n");
+        assertThat(command.toTool().run().output()).isEqualTo("convert|-p|-t|none|my disk|19\n");
     }
 
     @ParameterizedTest

@@ -152,7 +152,9 @@ class RealImageCheckTest {
             assertThat(imageCheck.problemForNewDisk(disk, image))
                     .hasValueSatisfying(reason -> assertThat(reason).contains(image, "truncated"));
         }
-        assertThat(imageCheck.problemForNewDisk(disk(DiskKind.EPHEMERAL, overlay, "qcow2", 0), overlay))
+        assertThat(
+                        imageCheck.problemForNewDisk(
+                                disk(DiskKind.EPHEMERAL, overlay, "qcow2", 0), overlay))
                 .hasValueSatisfying(reason ->
                         assertThat(reason).contains("backing file " + image, "truncated"));
     }
@@ -182,9 +184,13 @@ class RealImageCheckTest {
         try (var file = FileChannel.open(Path.of(image), StandardOpenOption.READ);
                 // QEMU locks this byte to signal that it has the file open for writing.
                 var _ = file.lock(101, 1, true)) {
-            assertThat(imageCheck.problemForNewDisk(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
+            assertThat(
+                            imageCheck.problemForNewDisk(
+                                    disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
                     .hasValueSatisfying(reason -> assertThat(reason).contains("is in use"));
-            assertThat(imageCheck.problemForNewDisk(disk(DiskKind.SHARED, image, "qcow2", 0), image))
+            assertThat(
+                            imageCheck.problemForNewDisk(
+                                    disk(DiskKind.SHARED, image, "qcow2", 0), image))
                     .isEmpty();
         }
     }

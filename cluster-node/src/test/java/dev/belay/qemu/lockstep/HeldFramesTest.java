@@ -73,13 +73,15 @@ class HeldFramesTest {
     @Test
     void ticketFromEarlierNodeProcessReleasesNothing() {
         var framesOfEarlierProcess = new HeldFrames(2);
-        framesOfEarlierProcess.onTapPacket(asSeenAtTap(HeldFrames.headerSizeProbe(), VNET_HEADER_BYTES));
+        framesOfEarlierProcess.onTapPacket(
+                asSeenAtTap(HeldFrames.headerSizeProbe(), VNET_HEADER_BYTES));
         framesOfEarlierProcess.onTapPacket(ipv6Frame(6, 1, 80));
         heldFrames.onTapPacket(ipv6Frame(6, 1, 80));
 
         assertThat(
                         heldFrames.onTapPacket(
-                                asSeenAtTap(framesOfEarlierProcess.createTicket(), VNET_HEADER_BYTES)))
+                                asSeenAtTap(
+                                        framesOfEarlierProcess.createTicket(), VNET_HEADER_BYTES)))
                 .isEmpty();
     }
 

@@ -59,7 +59,8 @@ class RewriterFlusherTest {
                 qmp.run("cont");
                 assertThat(qmp.runState()).isEqualTo("running");
                 assertThat(forwardedFrames.available())
-                        .as("bytes that QEMU released by itself, which would make the flusher obsolete")
+                        .as(
+                                "bytes that QEMU released by itself, which would make the flusher obsolete")
                         .isZero();
 
                 flusher.flush();

@@ -129,8 +129,7 @@ class ReplicaCommandAndFilesTest {
     @Test
     void buildsExpectedCommandLine() {
         var boot = new KernelBoot("/boot/k", "/boot/i", "quiet a=b,c");
-        var lines =
-                String.join(" ", qemuArgs(vmSpec(Optional.of(boot)))).replace(" -", "\n-");
+        var lines = String.join(" ", qemuArgs(vmSpec(Optional.of(boot)))).replace(" -", "\n-");
         assertThat(lines + "\n").isEqualTo(EXPECTED_COMMAND);
     }
 
@@ -207,8 +206,7 @@ class ReplicaCommandAndFilesTest {
     @Test
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {
         var manifest =
-                Manifest.starting(
-                                REPLICA_ID, vmSpec(Optional.empty()), List.of(), List.of())
+                Manifest.starting(REPLICA_ID, vmSpec(Optional.empty()), List.of(), List.of())
                         .toRunning();
         var file = dir.resolve("manifest.json");
         manifest.write(file);
@@ -243,8 +241,7 @@ class ReplicaCommandAndFilesTest {
     void manifestFromEarlierBootListsNoProcesses() throws IOException {
         var file = dir.resolve("manifest.json");
         var manifest =
-                Manifest.starting(
-                                REPLICA_ID, vmSpec(Optional.empty()), List.of(), List.of())
+                Manifest.starting(REPLICA_ID, vmSpec(Optional.empty()), List.of(), List.of())
                         .withQemu(new WatchedProcess(new ProcessId(22, 44), new ProcessId(21, 43)));
         manifest.write(file);
         Files.writeString(file, Files.readString(file).replace(manifest.bootId(), "another-boot"));
@@ -255,8 +252,7 @@ class ReplicaCommandAndFilesTest {
     void overlayNamesIncludeEpoch() {
         assertThat(
                         new DiskFiles(SETTINGS)
-                                .ephemeralOverlays(
-                                        vmSpec(Optional.empty()), REPLICA_ID.epoch()))
+                                .ephemeralOverlays(vmSpec(Optional.empty()), REPLICA_ID.epoch()))
                 .containsExactly(Path.of("/var/lib/belay/ephemeral/web-scratch.e7.qcow2"));
     }
 

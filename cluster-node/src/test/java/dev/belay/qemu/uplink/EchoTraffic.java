@@ -100,7 +100,8 @@ final class EchoTraffic implements AutoCloseable {
      * backoff that may follow.
      */
     long getAndResetMaxRoundTripMillis() {
-        return (maxRoundTripNanos.getAndSet(0) - 3 * maxSchedulingStallNanos.getAndSet(0)) / 1_000_000;
+        return (maxRoundTripNanos.getAndSet(0) - 3 * maxSchedulingStallNanos.getAndSet(0))
+                / 1_000_000;
     }
 
     @Override

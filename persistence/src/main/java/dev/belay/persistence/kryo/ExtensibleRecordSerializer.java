@@ -37,7 +37,9 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         layout = RecordLayout.of(type);
         this.laterVersionCounts = laterVersionCounts.clone();
         int registeredCount =
-                laterVersionCounts.length == 0 ? firstVersionCount : laterVersionCounts[laterVersionCounts.length - 1];
+                laterVersionCounts.length == 0
+                        ? firstVersionCount
+                        : laterVersionCounts[laterVersionCounts.length - 1];
         if (registeredCount != layout.componentCount()) {
             throw new IllegalArgumentException(
                     "%s is registered with %d components but has %d. Add the component count for cluster version %d to its registration"
@@ -106,7 +108,8 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
 
     private int countToWrite(Object[] values) {
         int count = values.length;
-        while (count > firstVersionCount && Objects.equals(values[count - 1], defaults[count - 1])) {
+        while (count > firstVersionCount
+                && Objects.equals(values[count - 1], defaults[count - 1])) {
             count--;
         }
         return count;

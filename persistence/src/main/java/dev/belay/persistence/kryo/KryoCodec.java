@@ -68,6 +68,7 @@ public final class KryoCodec {
     /**
      * Creates a codec with which tests can check persisted types. It does not support actor
      * references.
+     *
      * @throws IllegalArgumentException if IDs, manifests or classes collide
      */
     public static KryoCodec of(Collection<? extends KryoTypes> types) {

@@ -67,7 +67,8 @@ public final class KryoSerializer extends SerializerWithStringManifest {
         var providers = new ArrayList<KryoTypes>();
         for (var className : system.settings().config().getStringList("belay.kryo.types")) {
             try {
-                var providerClass = Class.forName(className, true, system.dynamicAccess().classLoader());
+                var providerClass =
+                        Class.forName(className, true, system.dynamicAccess().classLoader());
                 providers.add((KryoTypes) providerClass.getConstructor().newInstance());
             } catch (ReflectiveOperationException | ClassCastException e) {
                 throw new IllegalArgumentException(

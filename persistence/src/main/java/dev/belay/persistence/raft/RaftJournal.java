@@ -495,7 +495,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                                         TimeUnit.MILLISECONDS)
                                                 .handle((_, failure) ->
                                                         (failure == null
-                                                                        || isWaitingToBeAddedError(failure))
+                                                                        || isWaitingToBeAddedError(
+                                                                                failure))
                                                                 && responsiveIds.add(id)))
                                 .toArray(CompletableFuture[]::new))
                 .thenApply(_ -> responsiveIds);

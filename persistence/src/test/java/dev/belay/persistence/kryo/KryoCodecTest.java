@@ -246,6 +246,7 @@ class KryoCodecTest {
     /**
      * Returns a codec whose town record is extensible: later cluster versions may append
      * components. Version 1 has two components.
+     *
      * @param laterComponentCounts the number of components in each later version
      */
     private static KryoCodec townCodec(Record defaults, int... laterComponentCounts) {

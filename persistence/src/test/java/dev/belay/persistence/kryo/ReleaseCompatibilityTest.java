@@ -293,7 +293,8 @@ class ReleaseCompatibilityTest {
                         .allMatch(i -> hasSameContent(sentValues[i], receivedValues[i]));
             }
             case Optional<?> value ->
-                    hasSameContent(value.stream().toList(), ((Optional<?>) received).stream().toList());
+                    hasSameContent(
+                            value.stream().toList(), ((Optional<?>) received).stream().toList());
             case Map<?, ?> map -> hasSameContent(map.entrySet(), ((Map<?, ?>) received).entrySet());
             case Map.Entry<?, ?> entry ->
                     received instanceof Map.Entry<?, ?> receivedEntry

@@ -96,7 +96,8 @@ class StoredTypesTest {
     private static final VmSpec FORMAT_1_SPEC =
             VmSpec.of(WEB, 2048)
                     .withCpus(2)
-                    .withKernelBoot(Optional.of(new KernelBoot("/boot/vmlinuz", "/boot/initrd", "quiet")))
+                    .withKernelBoot(
+                            Optional.of(new KernelBoot("/boot/vmlinuz", "/boot/initrd", "quiet")))
                     .withDisks(
                             List.of(
                                     new DiskSpec(

@@ -167,7 +167,9 @@ class EntityPersistenceTest {
         await().atMost(TIMEOUT).until(() -> feed.newestOffset() >= initialOffset + 2);
         await().atMost(TIMEOUT).until(() -> appendCount.get() > 0);
         assertThat(storedTexts()).containsExactly("x", "y");
-        assertThat(entityEntries(feed)).extracting(JournalFeed.Entry::sequenceNr).containsExactly(1L, 2L);
+        assertThat(entityEntries(feed))
+                .extracting(JournalFeed.Entry::sequenceNr)
+                .containsExactly(1L, 2L);
         unsubscribe.run();
     }
 
@@ -191,6 +193,8 @@ class EntityPersistenceTest {
                             || (!storedEntries.isEmpty()
                                     && storedEntries.getLast().sequenceNr() == highestSequenceNr);
                 });
-        return entityEntries(feed).stream().map(entry -> ((TextEvent) entry.event()).text()).toList();
+        return entityEntries(feed).stream()
+                .map(entry -> ((TextEvent) entry.event()).text())
+                .toList();
     }
 }

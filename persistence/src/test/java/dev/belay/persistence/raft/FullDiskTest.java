@@ -112,7 +112,8 @@ class FullDiskTest {
             await().atMost(TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() ->
-                            assertThat(storedSequenceNrs(voters.journal("a"))).containsAll(acknowledged));
+                            assertThat(storedSequenceNrs(voters.journal("a")))
+                                    .containsAll(acknowledged));
             writeWithRetry(voters.journal("a"));
             awaitCaughtUp(voters, "b");
             awaitCaughtUp(voters, "c");
@@ -208,7 +209,8 @@ class FullDiskTest {
     private static void fillDisk(TestVoters voters, String voter) throws IOException {
         var disk = voters.directory(voter);
         long freeBytes = Files.getFileStore(disk).getUsableSpace();
-        Files.write(disk.resolve("ballast"), new byte[(int) (freeBytes - FREE_BYTES_ON_FILLED_DISK)]);
+        Files.write(
+                disk.resolve("ballast"), new byte[(int) (freeBytes - FREE_BYTES_ON_FILLED_DISK)]);
     }
 
     private static void freeUpSpace(TestVoters voters, String voter) throws IOException {

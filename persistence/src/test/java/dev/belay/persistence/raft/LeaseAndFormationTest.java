@@ -95,8 +95,7 @@ class LeaseAndFormationTest {
                 for (int i = 0; i < 6; i++) {
                     var journal = voters.journal(voters.names().get(i % 3));
                     lateGrantCounts.add(
-                            executor.submit(
-                                    renewalLoop(journal, incarnation, fenced, grantCount)));
+                            executor.submit(renewalLoop(journal, incarnation, fenced, grantCount)));
                 }
                 org.awaitility.Awaitility.await()
                         .atMost(TestVoters.TIMEOUT)

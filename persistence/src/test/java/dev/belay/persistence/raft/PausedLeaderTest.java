@@ -175,7 +175,8 @@ class PausedLeaderTest {
         await().atMost(TestVoters.TIMEOUT)
                 .until(() ->
                         requestTimes.stream()
-                                        .filter(requestedAtNanos -> requestedAtNanos > fencedAtNanos)
+                                        .filter(requestedAtNanos ->
+                                                requestedAtNanos > fencedAtNanos)
                                         .count()
                                 >= 10);
         proxies.forEach(PausableTcpProxy::resume);

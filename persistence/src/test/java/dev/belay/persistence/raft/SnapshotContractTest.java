@@ -106,7 +106,8 @@ class SnapshotContractTest {
 
     @Test
     void loadsNothingOutsideTimestampRange() {
-        assertLoadsNothing(persistenceId, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
+        assertLoadsNothing(
+                persistenceId, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
     }
 
     @Test

@@ -134,7 +134,8 @@ class StalledLeaderDiskTest {
         await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(JournalException.OutcomeUnknown.class)
                 .until(() ->
-                        successReplies.contains(awaitResult(voters.journal(voter).append(command))));
+                        successReplies.contains(
+                                awaitResult(voters.journal(voter).append(command))));
         return eventCount + 1;
     }
 

@@ -263,7 +263,8 @@ class VoterChangeTest {
                     requestVoterChange(voters, ids);
                     return voters.runningNames().stream()
                             .filter(Set.of(ids)::contains)
-                            .allMatch(voterId -> voterIdsSeenBy(voters, voterId).equals(Set.of(ids)));
+                            .allMatch(
+                                    voterId -> voterIdsSeenBy(voters, voterId).equals(Set.of(ids)));
                 });
     }
 

@@ -118,7 +118,8 @@ final class VoterProcess {
                         var _ =
                                 journal.changeVoters(
                                         parseVoters(
-                                                line.substring(CHANGE_VOTERS_PREFIX.length()).split(" ")));
+                                                line.substring(CHANGE_VOTERS_PREFIX.length())
+                                                        .split(" ")));
                         return;
                     }
                     var _ =

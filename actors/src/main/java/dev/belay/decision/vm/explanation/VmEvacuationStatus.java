@@ -178,7 +178,9 @@ public record VmEvacuationStatus(
                     state.vm().terminatingReplicas().stream()
                                     .anyMatch(replicaId -> isOn(replicaId, server))
                             ? Optional.of(
-                                    inProgress(vmName, "stopping its previous instance on this server"))
+                                    inProgress(
+                                            vmName,
+                                            "stopping its previous instance on this server"))
                             : statusAfterLeaving(server, state, view);
         };
     }
@@ -351,7 +353,8 @@ public record VmEvacuationStatus(
                         && mayFindSecondServer(state, view);
         return willBeMirrored || isOldReplicaTerminating(state, view)
                 ? inProgress(
-                        vmName, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
+                        vmName,
+                        reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
                 : blocked(
                         vmName,
                         "only this server has its disks, and %s. Stop the VM, or make another server available so that it can be live-migrated"

@@ -110,7 +110,8 @@ public final class VmExplanation {
                                     && FailoverCoverage.hasFailoverTarget(
                                             running, running.replicaId(), view)
                                     && view.disarmPeriod().isEmpty()
-                                    && !FailoverCoverage.wouldLoseQuorumWithout(running.replicaId(), view)
+                                    && !FailoverCoverage.wouldLoseQuorumWithout(
+                                            running.replicaId(), view)
                             ? Protection.PROTECTED
                             : Protection.DEGRADED;
             case Absent _,
@@ -411,7 +412,8 @@ public final class VmExplanation {
                                             + FailoverCoverage.quorumWarning(
                                                     view, state.replicaId())
                                     : " Not protected, because the VM could not restart from the mirror right now. "
-                                            + FailoverCoverage.explainWhyMirrorServerCannotStartVm(state, view));
+                                            + FailoverCoverage.explainWhyMirrorServerCannotStartVm(
+                                                    state, view));
         }
         if (staleReason.isEmpty()) {
             return "Running on server "

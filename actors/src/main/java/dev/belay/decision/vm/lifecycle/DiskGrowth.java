@@ -38,7 +38,8 @@ public final class DiskGrowth {
             return Optional.of("it is syncing or migrating");
         }
         if (view.disarmPeriod().isPresent()) {
-            return Optional.of("the cluster is disarmed, which would prevent the disks from resyncing");
+            return Optional.of(
+                    "the cluster is disarmed, which would prevent the disks from resyncing");
         }
         boolean isStorageFailing =
                 state.vm().diskLender().isPresent()

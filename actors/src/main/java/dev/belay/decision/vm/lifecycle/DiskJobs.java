@@ -22,7 +22,8 @@ final class DiskJobs {
     static Decision<VmEvent, VmAction> onJobStarted(
             VmState.Present state, VmDecisionContext context, DiskJob job) {
         if (state.vm().jobs().contains(job) || !ReplicaIds.isInService(state, job.replica())) {
-            return VmDecisionBuilder.ignored("the job is already recorded, or its replica is no longer in service");
+            return VmDecisionBuilder.ignored(
+                    "the job is already recorded, or its replica is no longer in service");
         }
         return new VmDecisionBuilder(context, state)
                 .addEvent(new VmEvent.DiskJobBegan(context.at(), job))

@@ -106,7 +106,8 @@ final class VmChanges {
         if (!fieldsRequiringRestart.isEmpty()) {
             return conflict(
                     "VM '%1$s' must be stopped to change its %2$s. Run belay vm stop %1$s --wait, repeat this change, then run belay vm start %1$s"
-                            .formatted(requested.name(), String.join(", ", fieldsRequiringRestart)));
+                            .formatted(
+                                    requested.name(), String.join(", ", fieldsRequiringRestart)));
         }
         if (!(state instanceof Running || state instanceof Syncing || state instanceof Lockstep)) {
             return conflict(
@@ -214,7 +215,9 @@ final class VmChanges {
         var requestedHardware = requested.hardware();
         addUnlessEqual(fields, "CPU model", currentHardware.cpu().equals(requestedHardware.cpu()));
         addUnlessEqual(
-                fields, "CPU flags", currentHardware.cpuFlagsOrEmpty().equals(requestedHardware.cpuFlagsOrEmpty()));
+                fields,
+                "CPU flags",
+                currentHardware.cpuFlagsOrEmpty().equals(requestedHardware.cpuFlagsOrEmpty()));
         addUnlessEqual(fields, "UUID", currentHardware.uuid().equals(requestedHardware.uuid()));
         addUnlessEqual(
                 fields,

@@ -81,7 +81,8 @@ final class VmMigration {
                         : PairPurpose.MIGRATION;
         return PairEligibility.refusals(vm, purpose, context.view(), replicaId, List.of()).stream()
                 .filter(refusal ->
-                        refusal.server().equals(target) || refusal.server().equals(replicaId.server()))
+                        refusal.server().equals(target)
+                                || refusal.server().equals(replicaId.server()))
                 .map(PlacementRefusal::explanation)
                 .findFirst();
     }
@@ -112,8 +113,10 @@ final class VmMigration {
                                 // A replica that is still terminating on the target is only a
                                 // temporary obstacle.
                                 || (state.vm().terminatingReplicas().stream()
-                                                .noneMatch(replica -> replica.server().equals(target))
-                                        && migrationObstacle(state, state.replicaId(), context, target)
+                                                .noneMatch(
+                                                        replica -> replica.server().equals(target))
+                                        && migrationObstacle(
+                                                        state, state.replicaId(), context, target)
                                                 .isPresent()))
                 .isPresent();
     }

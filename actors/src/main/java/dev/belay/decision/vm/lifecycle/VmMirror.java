@@ -35,8 +35,8 @@ import java.util.Optional;
  * confirmed to be fenced.
  *
  * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write
- * is acknowledged (safety rule 2). Only the server that runs the guest is trusted to report a missed
- * write (safety rule 7).
+ * is acknowledged (safety rule 2). Only the server that runs the guest is trusted to report a
+ * missed write (safety rule 7).
  */
 final class VmMirror {
     private VmMirror() {}

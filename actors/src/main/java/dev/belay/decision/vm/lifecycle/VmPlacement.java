@@ -32,9 +32,10 @@ final class VmPlacement {
 
     /**
      * Places the VM, or finishes stopping it.
+     *
      * @param priorRefusals servers that have refused and are skipped for now
      * @param placeImmediately true to neither wait for the VM's dependencies nor leave memory for
-     * higher-priority VMs
+     *     higher-priority VMs
      */
     static VmDecisionBuilder advanceToDesiredState(
             VmDecisionBuilder builder,
@@ -191,7 +192,8 @@ final class VmPlacement {
             boolean placeImmediately) {
         return ServerEligibility.outdatedDisksRefusal(vm, server)
                 .or(() ->
-                        ServerEligibility.findRefusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
+                        ServerEligibility.findRefusal(
+                                vm, vm.spec().memoryMiB(), server, priorRefusals))
                 .or(() -> ServerEligibility.refusalIfFailoverDisarmed(vm, view, server.name()))
                 .or(() ->
                         VmPriority.priorityRefusal(

@@ -271,7 +271,8 @@ public final class VmRecovery {
                 builder.vm().consecutiveFailures() > CONSECUTIVE_FAILURE_THRESHOLD
                         && ServerEligibility.bestServer(builder.vm(), view, List.of(refusal))
                                 .filter(to ->
-                                        ServerEligibility.refusalIfFailoverDisarmed(builder.vm(), view, to)
+                                        ServerEligibility.refusalIfFailoverDisarmed(
+                                                        builder.vm(), view, to)
                                                 .isEmpty())
                                 .isPresent();
         return useOtherServer

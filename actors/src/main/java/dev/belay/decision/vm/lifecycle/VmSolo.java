@@ -41,7 +41,6 @@ import java.util.Optional;
  * loser's output never reaches clients, and only the winner's disks are up to date (safety rules 5,
  * 7). The winner need not wait for the loser to terminate: a primary that loses its secondary
  * blocks its output until instructed to continue, and a secondary's output is always blocked.
- *
  */
 final class VmSolo {
     /** How long a handover waits for a checkpoint, which normally takes 100 ms or less. */

@@ -24,8 +24,9 @@ public final class CommonCpuFlags {
 
     /**
      * Creates an instance for one VM.
+     *
      * @param serverReports the QEMU and CPU details of each eligible server; an entry is empty if
-     * that server has not reported them
+     *     that server has not reported them
      */
     public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> serverReports) {
         this.spec = spec;

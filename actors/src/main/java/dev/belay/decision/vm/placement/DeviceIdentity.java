@@ -229,7 +229,8 @@ public final class DeviceIdentity {
         var remedy =
                 "To boot from another disk: belay vm change %s --boot-order <disk>"
                         .formatted(current.name());
-        var bootDisk = BootOrder.bootDiskName(resolved).filter(_ -> resolved.kernelBoot().isEmpty());
+        var bootDisk =
+                BootOrder.bootDiskName(resolved).filter(_ -> resolved.kernelBoot().isEmpty());
         if (bootDisk.isPresent() && !BootOrder.isAttached(resolved, bootDisk.get())) {
             warnings.add(
                     "The boot disk '%s' is detached, so the VM may not boot until you add it again. %s"

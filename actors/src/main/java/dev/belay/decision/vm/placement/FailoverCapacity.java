@@ -44,7 +44,8 @@ public final class FailoverCapacity {
             if (state.vm().shouldRun() && !(state instanceof Lockstep)) {
                 ReplicaIds.current(state)
                         .ifPresent(replicaId ->
-                                vmsByServer.computeIfAbsent(replicaId.server(), _ -> new ArrayList<>())
+                                vmsByServer
+                                        .computeIfAbsent(replicaId.server(), _ -> new ArrayList<>())
                                         .add(state));
             }
         }
@@ -69,7 +70,8 @@ public final class FailoverCapacity {
                 viewAfterPlacements =
                         withMemoryReserved(
                                 viewAfterPlacements, target.get(), state.spec().memoryMiB());
-            } else if (ServerEligibility.bestServerIncludingQuarantined(state.vm(), view, excludedServers)
+            } else if (ServerEligibility.bestServerIncludingQuarantined(
+                            state.vm(), view, excludedServers)
                     .isPresent()) {
                 shortages.put(
                         vmName(state),
@@ -95,7 +97,9 @@ public final class FailoverCapacity {
     }
 
     private static int missingMiB(
-            Present state, ClusterView viewAfterPlacements, List<PlacementRefusal> excludedServers) {
+            Present state,
+            ClusterView viewAfterPlacements,
+            List<PlacementRefusal> excludedServers) {
         int neededMiB = state.spec().memoryMiB();
         return viewAfterPlacements.servers().stream()
                 .filter(server ->

@@ -89,7 +89,8 @@ public record LeaderTransferPolicy(
      * during the cooldown.
      */
     public LeaderTransferPolicy skipPoll() {
-        return new LeaderTransferPolicy(Optional.empty(), 0, nextPollsSinceTransfer(), backoffExponent);
+        return new LeaderTransferPolicy(
+                Optional.empty(), 0, nextPollsSinceTransfer(), backoffExponent);
     }
 
     private int cooldownPolls() {

@@ -91,6 +91,7 @@ public record Vm(
     /**
      * A request to roll the VM's disks back to an earlier state. It takes effect once the VM has
      * stopped.
+     *
      * @param spec the spec whose images are used to recreate the mirrored disks
      */
     public record Revert(VmSpec spec, @WireName("start") boolean startAfterRevert) {}

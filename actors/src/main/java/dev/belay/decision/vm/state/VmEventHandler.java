@@ -276,10 +276,11 @@ public final class VmEventHandler {
     /**
      * If a failover requires fencing, records that the guest may have written to its disks on the
      * lost server. This is necessary in two cases:
+     *
      * <ul>
-     * <li>The server may have started the VM without confirming the start.
-     * <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
-     * releases, which did not store the location of local disks.
+     *   <li>The server may have started the VM without confirming the start.
+     *   <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
+     *       releases, which did not store the location of local disks.
      * </ul>
      */
     private static Vm recordPossibleWrites(

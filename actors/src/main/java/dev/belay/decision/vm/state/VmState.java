@@ -75,6 +75,7 @@ public sealed interface VmState {
 
     /**
      * The VM is running, and a second server has been asked to reserve capacity for a replica.
+     *
      * @param firstStage the stage at which {@link Syncing} will begin
      */
     record Pairing(

@@ -91,7 +91,9 @@ class BorrowedDisksTest {
         assertThat(VmStateMachine.decide(state, context, input)).isInstanceOf(Ignored.class);
     }
 
-    /** The local copy is marked outdated before any further write is acknowledged (safety rule 2). */
+    /**
+     * The local copy is marked outdated before any further write is acknowledged (safety rule 2).
+     */
     @Test
     void borrowsMirrorDisksAfterLocalCopyIsMarkedOutdated() {
         var decision = assertAccepted(MIRRORED, BOTH_SERVERS_UP, DISK_FAILED);

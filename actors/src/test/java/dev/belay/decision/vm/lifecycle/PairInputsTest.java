@@ -383,8 +383,8 @@ class PairInputsTest {
     }
 
     /**
-     * The VM's state tracks the losing replica for as long as that replica may be running
-     * (safety rule 14).
+     * The VM's state tracks the losing replica for as long as that replica may be running (safety
+     * rule 14).
      */
     @Nested
     class LoserTermination {

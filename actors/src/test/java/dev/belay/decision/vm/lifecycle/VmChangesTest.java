@@ -214,7 +214,10 @@ class VmChangesTest {
         void rejectsChangingImageOfDiskWithData() {
             var diskWithOtherImage =
                     new DiskSpec("root", DiskKind.MIRRORED, Optional.of("/srv/new.raw"), "raw", 0);
-            assertThat(rejectionMessage(STOPPED, new VmInput.ChangeSpec(specWithDisks(diskWithOtherImage))))
+            assertThat(
+                            rejectionMessage(
+                                    STOPPED,
+                                    new VmInput.ChangeSpec(specWithDisks(diskWithOtherImage))))
                     .contains("'root' contains data", "/srv/web.raw", "different name");
         }
 
@@ -474,7 +477,8 @@ class VmChangesTest {
             var vm = ((Stopped) stateAfter(new Absent(Epoch.NONE), create)).vm();
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
-            assertThat(vm.diskHistory().inheritance().orElseThrow().includesEpoch(EPOCH_7)).isTrue();
+            assertThat(vm.diskHistory().inheritance().orElseThrow().includesEpoch(EPOCH_7))
+                    .isTrue();
             assertThat(vm.diskHistory().inheritedEpochs()).isEmpty();
             assertThat(afterRunOnAlpha(vm).diskHistory().inheritance()).isEmpty();
         }

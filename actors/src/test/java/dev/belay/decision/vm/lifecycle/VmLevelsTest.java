@@ -60,7 +60,10 @@ class VmLevelsTest {
         assertThat(explanation(lockstepSpec(3, DiskKind.MIRRORED)))
                 .startsWith("Running on server alpha")
                 .contains("3 CPUs", "3 disks", "3 NICs");
-        assertThat(explanation(lockstepSpec(3, DiskKind.MIRRORED).withLevel(ProtectionLevel.RESTART)))
+        assertThat(
+                        explanation(
+                                lockstepSpec(3, DiskKind.MIRRORED)
+                                        .withLevel(ProtectionLevel.RESTART)))
                 .doesNotContain("tested");
     }
 

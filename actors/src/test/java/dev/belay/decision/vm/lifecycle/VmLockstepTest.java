@@ -168,7 +168,9 @@ class VmLockstepTest {
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         }
 
-        /** Lockstep is committed only after both servers have confirmed the sync (safety rule 22). */
+        /**
+         * Lockstep is committed only after both servers have confirmed the sync (safety rule 22).
+         */
         @Test
         void asksSecondaryToConfirmWhenPrimaryCompletesSync() {
             assertThat(
@@ -316,7 +318,8 @@ class VmLockstepTest {
                             VmStateMachine.decide(
                                     new GoingSolo(vm, ALPHA_REPLICA, newSecondary),
                                     BOTH_SERVERS_UP,
-                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
@@ -797,7 +800,8 @@ class VmLockstepTest {
             assertThat(
                             stateAfter(
                                     goingSolo,
-                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             VmState.Stopping.class,
                             stopping -> assertThat(stopping.kill()).isFalse());
@@ -842,7 +846,8 @@ class VmLockstepTest {
                             VmStateMachine.decide(
                                     VmEventHandler.INITIAL_STATE,
                                     BOTH_SERVERS_UP,
-                                    new VmInput.Create(spec.withLevel(ProtectionLevel.SYSTEM), true)))
+                                    new VmInput.Create(
+                                            spec.withLevel(ProtectionLevel.SYSTEM), true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
                             rejected ->

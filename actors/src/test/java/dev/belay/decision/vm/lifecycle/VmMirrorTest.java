@@ -349,7 +349,9 @@ class VmMirrorTest {
             var goingSolo = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(goingSolo.vm().upToDateServers()).containsExactly(ALPHA);
             var unmirrored =
-                    stateAfter(goingSolo, new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(
+                            goingSolo,
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(VmExplanation.of(unmirrored, BOTH_SERVERS_UP.view()))
                     .contains("Only this server has")
                     .contains("beta: the second server did not confirm within 10 s");
@@ -529,7 +531,9 @@ class VmMirrorTest {
             var goingSolo = stateAfter(MIRRORED, MIRROR_MISSED_WRITE);
             assertThat(VmPendingActions.pendingActions(goingSolo)).contains(STOP_MIRROR);
             var unmirrored =
-                    stateAfter(goingSolo, new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(
+                            goingSolo,
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(unmirrored).isInstanceOf(Running.class);
             var cleanedUp =
                     stateAfter(
@@ -596,7 +600,9 @@ class VmMirrorTest {
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
             var goingSolo = applyEvents(MIRRORED, decision.events());
             var unmirrored =
-                    stateAfter(goingSolo, new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+                    stateAfter(
+                            goingSolo,
+                            new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             var cleanedUp =
                     stateAfter(
                             unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
@@ -639,7 +645,8 @@ class VmMirrorTest {
                             alphaUnreachable,
                             new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(upgraded).isInstanceOf(Running.class);
-            assertThat(VmStateMachine.vmOf(upgraded).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vmOf(upgraded).upToDateServers())
+                    .containsExactly(ALPHA, BETA);
             assertIgnored(upgraded, alphaUnreachable, TICK);
             assertIgnored(upgraded, BOTH_SERVERS_UP, new VmInput.BackOffElapsed(EPOCH_8));
             assertThat(stateAfter(upgraded, TICK)).isInstanceOf(GoingSolo.class);
@@ -719,7 +726,8 @@ class VmMirrorTest {
                             placing,
                             ONLY_BETA_UP,
                             new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8.next()));
-            assertThat(VmStateMachine.vmOf(starting).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vmOf(starting).upToDateServers())
+                    .containsExactly(ALPHA, BETA);
         }
 
         /**
@@ -777,7 +785,8 @@ class VmMirrorTest {
                     stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(ReplicaIds.current(starting))
                     .contains(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
-            assertThat(VmStateMachine.vmOf(starting).upToDateServers()).containsExactly(ALPHA, BETA);
+            assertThat(VmStateMachine.vmOf(starting).upToDateServers())
+                    .containsExactly(ALPHA, BETA);
         }
 
         /** Beta is chosen because it has the disks, although gamma has more free memory. */
@@ -851,7 +860,8 @@ class VmMirrorTest {
             assertThat(
                             stateAfter(
                                     goingSolo,
-                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Stopping.class);
         }
 

@@ -204,7 +204,8 @@ class EvacuationPolicyTest {
                             stateAfter(
                                     solo,
                                     context,
-                                    new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(
+                                            BETA_REPLICA, ALPHA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
@@ -237,7 +238,8 @@ class EvacuationPolicyTest {
                             stateAfter(
                                     solo,
                                     context,
-                                    new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
+                                    new VmInput.SoloStarted(
+                                            ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));

@@ -306,7 +306,10 @@ class UnhealthyServerTest {
                                 secondaryRequest))
                 .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
-        assertThat(winnerAfter(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryRequest))
+        assertThat(
+                        winnerAfter(
+                                context(withComponents(alpha, failedDisk), HEALTHY_BETA),
+                                primaryRequest))
                 .as(
                         "the primary's request is granted, because its output may be blocked until then")
                 .isEqualTo(ALPHA_REPLICA);

@@ -102,7 +102,10 @@ class UnreachablePairsTest {
 
     @Test
     void expiryOfBothLeasesDoesNotAllowRestart() {
-        var state = stateAfter(stateAfterLosingBothServers(), fenceProved(PRIMARY, FencingProof.Kind.LEASE));
+        var state =
+                stateAfter(
+                        stateAfterLosingBothServers(),
+                        fenceProved(PRIMARY, FencingProof.Kind.LEASE));
         state = stateAfter(state, new VmInput.ServerLost(BETA, INCARNATION_1, List.of()));
         state = stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
         state = stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE));

@@ -11,10 +11,11 @@ import java.util.UUID;
 public sealed interface Command {
     /**
      * Atomically stores events of one entity.
+     *
      * @param writer identifies the writing entity instance, for diagnostics
      * @param inHistory whether the events also appear in the history, the ordered list of all
-     * entities' events. The node that submits the command decides this, because voters running
-     * different versions might decide differently.
+     *     entities' events. The node that submits the command decides this, because voters running
+     *     different versions might decide differently.
      */
     record Append(
             String persistenceId,

@@ -66,7 +66,8 @@ final class EventTable {
         for (var event : append.events()) {
             if (event.sequenceNr() <= previousSequenceNr) {
                 return Optional.of(
-                        new JournalReply.Malformed("Sequence numbers must be positive and increasing"));
+                        new JournalReply.Malformed(
+                                "Sequence numbers must be positive and increasing"));
             }
             previousSequenceNr = event.sequenceNr();
         }

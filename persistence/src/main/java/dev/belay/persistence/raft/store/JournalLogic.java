@@ -22,8 +22,9 @@ public final class JournalLogic {
 
     /**
      * Creates the logic for a store.
+     *
      * @param configuredVoters the voter names to use until {@link #setVoters} has stored a list of
-     * voters
+     *     voters
      */
     public JournalLogic(JournalStore store, Collection<String> configuredVoters) {
         events = new EventTable(store);

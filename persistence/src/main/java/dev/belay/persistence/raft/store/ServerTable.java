@@ -20,9 +20,9 @@ import java.util.Optional;
  * increases after a reboot or fencing. It can be admitted (allowed to run VMs), suspect (not
  * responding; "doubted" in replies) or fenced (permanently excluded).
  *
- * <p>The status determines whether a server's lease is renewed (safety rule 8). Events carry guards,
- * which check and update the status (safety rule 3). {@code Grants} guards an event that assigns a VM
- * to the server. {@code Trusts} clears the suspect status.
+ * <p>The status determines whether a server's lease is renewed (safety rule 8). Events carry
+ * guards, which check and update the status (safety rule 3). {@code Grants} guards an event that
+ * assigns a VM to the server. {@code Trusts} clears the suspect status.
  */
 final class ServerTable {
     private final JournalStore store;
@@ -87,8 +87,7 @@ final class ServerTable {
     private static Optional<String> findRefusal(JournalGuard guard, ServerRow row) {
         return switch (guard) {
             case Grants(var _, var incarnation) when row.isSuspect(incarnation.value()) ->
-                    refusalIfNotCurrent(row, incarnation)
-                            .or(() -> Optional.of(" is doubted"));
+                    refusalIfNotCurrent(row, incarnation).or(() -> Optional.of(" is doubted"));
             case Grants(var _, var incarnation) -> refusalIfNotCurrent(row, incarnation);
             case Suspects(var _, var incarnation) -> refusalIfNotCurrent(row, incarnation);
             case Trusts(var _, var incarnation) -> refusalIfNotCurrent(row, incarnation);
@@ -102,8 +101,7 @@ final class ServerTable {
         };
     }
 
-    private static Optional<String> refusalIfNotCurrent(
-            ServerRow row, Incarnation incarnation) {
+    private static Optional<String> refusalIfNotCurrent(ServerRow row, Incarnation incarnation) {
         if (row.isFenced(incarnation.value())) {
             return Optional.of(" is fenced up to #" + row.fencedUpTo());
         }
@@ -122,31 +120,21 @@ final class ServerTable {
         return switch (guard) {
             case Grants _ -> row;
             case Admits(var _, var incarnation) ->
-                    new ServerRow(
-                            incarnation.value(),
-                            row.fencedUpTo(),
-                            row.suspectIncarnation());
+                    new ServerRow(incarnation.value(), row.fencedUpTo(), row.suspectIncarnation());
             case Fences(var _, var incarnation) ->
                     new ServerRow(
                             row.admittedIncarnation(),
                             Math.max(row.fencedUpTo(), incarnation.value()),
                             row.suspectIncarnation());
             case Suspects(var _, var incarnation) ->
-                    new ServerRow(
-                            row.admittedIncarnation(),
-                            row.fencedUpTo(),
-                            incarnation.value());
-            case Trusts _ ->
-                    new ServerRow(row.admittedIncarnation(), row.fencedUpTo(), 0);
+                    new ServerRow(row.admittedIncarnation(), row.fencedUpTo(), incarnation.value());
+            case Trusts _ -> new ServerRow(row.admittedIncarnation(), row.fencedUpTo(), 0);
         };
     }
 
     private static byte[] encode(ServerRow row) {
-        var writer =
-                new WireWriter().i64(row.admittedIncarnation()).i64(row.fencedUpTo());
-        return (row.suspectIncarnation() == 0
-                        ? writer
-                        : writer.i64(row.suspectIncarnation()))
+        var writer = new WireWriter().i64(row.admittedIncarnation()).i64(row.fencedUpTo());
+        return (row.suspectIncarnation() == 0 ? writer : writer.i64(row.suspectIncarnation()))
                 .toBytes();
     }
 

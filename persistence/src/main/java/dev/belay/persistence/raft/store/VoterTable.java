@@ -24,6 +24,7 @@ public final class VoterTable {
 
     /**
      * A voter's row in this table.
+     *
      * @param revision increases with every change, and thus orders versions of the row
      */
     public record Registration(Participation participation, long revision) {

@@ -102,6 +102,7 @@ public final class EmptyVoterCheck {
 
     /**
      * Returns the voter's previous participation, or empty if the reports are inconclusive.
+     *
      * @param reports at most one report per peer
      */
     static Optional<Participation> decide(

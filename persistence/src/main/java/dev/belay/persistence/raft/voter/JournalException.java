@@ -35,8 +35,8 @@ public sealed class JournalException extends RuntimeException {
     }
 
     /**
-     * The event's guard, which is a precondition that the journal checks, does not hold (safety rule
-     * 3). Nothing was stored.
+     * The event's guard, which is a precondition that the journal checks, does not hold (safety
+     * rule 3). Nothing was stored.
      */
     public static final class GuardRefused extends JournalException {
         public GuardRefused(String message) {

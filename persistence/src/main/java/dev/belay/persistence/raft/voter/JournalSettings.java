@@ -7,12 +7,13 @@ import java.util.Map;
 
 /**
  * This node's settings for the Raft journal.
+ *
  * @param node this node's name, or its Raft ID if membership is dynamic
  * @param voters each voter's Raft address ({@code host:port}), by name; identical on all nodes
  * @param directory where a voter keeps its log, store and snapshots
  * @param attemptTimeout how long to wait for one voter before trying the next
  * @param requestTimeout the limit for all attempts together. When it expires, a read fails and a
- * write is reported as having an unknown outcome.
+ *     write is reported as having an unknown outcome.
  * @param snapshotThreshold the number of Raft entries between snapshots
  */
 @RecordBuilder

@@ -248,7 +248,8 @@ public final class VoterBootstrap {
                                 register();
                             } else {
                                 LOG.error("Cannot read this voter's freshness counter", failure);
-                                onFatalError.accept("Cannot read this voter's freshness counter: " + failure);
+                                onFatalError.accept(
+                                        "Cannot read this voter's freshness counter: " + failure);
                             }
                         });
     }

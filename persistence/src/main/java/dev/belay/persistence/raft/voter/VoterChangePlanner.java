@@ -22,9 +22,10 @@ public final class VoterChangePlanner {
     /**
      * Returns the voters after the next step, or empty if no step is needed or possible. No step is
      * possible during another change, that is, while the configuration lists previous voters.
+     *
      * @param desiredVoters addresses by Raft ID
      * @param isResponsive tests whether a voter is running and has a journal directory. Adding an
-     * unresponsive voter could make Ratis wait forever.
+     *     unresponsive voter could make Ratis wait forever.
      */
     public static Optional<Map<String, String>> nextVoters(
             VoterConfiguration configuration,

@@ -67,8 +67,8 @@ public final class VoterRequestHandler {
      *
      * @param localQuery runs a query against this voter's copy of the journal
      * @param appliedIndex supplies the index of the last entry in that copy
-     * @param isVoterInactive whether this voter must not count toward a majority, because it may have
-     *     lost data
+     * @param isVoterInactive whether this voter must not count toward a majority, because it may
+     *     have lost data
      * @param freshnessCounters the highest counter value that each voter has reported. A counter
      *     only grows, so a lower value reveals that the voter's data was rolled back.
      */
@@ -214,7 +214,10 @@ public final class VoterRequestHandler {
         var info = division().getInfo();
         var leader = info.getLeaderId();
         return new VoterResponse.Read(
-                info.getCurrentTerm(), leaderTerm, leader == null ? "" : leader.toString(), queryResult);
+                info.getCurrentTerm(),
+                leaderTerm,
+                leader == null ? "" : leader.toString(),
+                queryResult);
     }
 
     /**

@@ -46,7 +46,8 @@ public sealed interface VoterResponse {
      * @param lastLogIndex the last entry in the responder's log, or -1 if it has never stored any
      * @param registration the asking voter's registration, as stored by the responder
      */
-    record LogState(long appliedIndex, long lastLogIndex, byte[] registration) implements VoterResponse {}
+    record LogState(long appliedIndex, long lastLogIndex, byte[] registration)
+            implements VoterResponse {}
 
     /**
      * The last freshness counter that the responder recorded for the asking voter. The counter

@@ -15,11 +15,10 @@ import org.slf4j.LoggerFactory;
  * snapshot. The log then looks intact but lacks entries that the voter has acknowledged. Those
  * entries would be lost if the voter helped to elect a leader that also lacks them.
  *
- * <p>Each voter periodically increments its freshness counter, and
- * the other voters record the value. After a rollback, the counter is lower than the recorded
- * values. A voter that restarts with an existing log joins Raft only after it has checked its
- * counter with a majority, itself included. This wait is acceptable because Raft needs a majority
- * anyway.
+ * <p>Each voter periodically increments its freshness counter, and the other voters record the
+ * value. After a rollback, the counter is lower than the recorded values. A voter that restarts
+ * with an existing log joins Raft only after it has checked its counter with a majority, itself
+ * included. This wait is acceptable because Raft needs a majority anyway.
  *
  * <p>A short rollback goes undetected if no responding voter has recorded a higher value than the
  * restored counter.

@@ -157,7 +157,8 @@ class DurableAppendsTest {
                 List.of(
                         startThread(() -> appendAndBlock(otherActionStarted, addedToLog)),
                         startThread(() ->
-                                appends.runBetweenAppends(() -> otherActionStarted.complete(true))));
+                                appends.runBetweenAppends(
+                                        () -> otherActionStarted.complete(true))));
 
         for (var otherThread : otherThreads) {
             await().atMost(Duration.ofSeconds(60))

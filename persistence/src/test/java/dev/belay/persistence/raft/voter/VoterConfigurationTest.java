@@ -77,7 +77,9 @@ class VoterConfigurationTest {
                 for (var deadVoters : voterSetsOfAtMostFive()) {
                     if (desiredVoters.isEmpty()
                             || !deadVoters.stream()
-                                    .allMatch(id -> initialVoters.contains(id) && !desiredVoters.contains(id))
+                                    .allMatch(id ->
+                                            initialVoters.contains(id)
+                                                    && !desiredVoters.contains(id))
                             || 2 * deadVoters.size() >= initialVoters.size()) {
                         continue;
                     }
@@ -89,7 +91,8 @@ class VoterConfigurationTest {
         assertThat(caseCount).isGreaterThan(4000);
     }
 
-    private static void assertConverges(Set<String> initialVoters, Set<String> desiredVoters, Set<String> deadVoters) {
+    private static void assertConverges(
+            Set<String> initialVoters, Set<String> desiredVoters, Set<String> deadVoters) {
         var current = initialVoters;
         int steps = 0;
         while (!current.equals(desiredVoters)) {
@@ -99,7 +102,9 @@ class VoterConfigurationTest {
                             voters(desiredVoters),
                             id -> !deadVoters.contains(id));
             assertThat(plannedVoters)
-                    .as("from %s via %s to %s with dead voters %s", initialVoters, current, desiredVoters, deadVoters)
+                    .as(
+                            "from %s via %s to %s with dead voters %s",
+                            initialVoters, current, desiredVoters, deadVoters)
                     .isPresent();
             var next = plannedVoters.get().keySet();
             long retainedCount = next.stream().filter(current::contains).count();
