@@ -114,7 +114,7 @@ public record ResumeGuard(PairQmp qmp) {
     }
 
     /** Removes the guard after the outgoing migration has ended. This method is idempotent. */
-    public void removeFromSource() {
+    public void allowResumeOnMigrationSource() {
         qmp.deleteBlockNodes(List.of(BLOCK_NODE_NAME));
         if (!Await.until(FINISH_MIGRATE_TIMEOUT, this::hasLeftFinishMigrateState)) {
             migrateToNullSink();

@@ -56,7 +56,7 @@ public final class PeerChecksumClient {
         try (var exchangeFile = openExchangeFile(diskIndexes.getFirst())) {
             progress.resetStallTimer();
             for (var header = readHeader(exchangeFile);
-                    header.isQueued() && progress.recordAndCheckProgress(header.activityCounter());
+                    header.isQueued() && progress.isAdvancing(header.activityCounter());
                     header = readHeader(exchangeFile)) {
                 throwIfAborted.run();
                 progress.reportQueuedBehind("earlier syncs to the other server");

@@ -88,7 +88,7 @@ public final class DiskBorrowerMigration {
      */
     private void resumeAfterFailure() {
         if (member.replica().spec().adopted().isPresent()) {
-            new ResumeGuard(qmp).removeFromSource();
+            new ResumeGuard(qmp).allowResumeOnMigrationSource();
         }
         qmp.setMigrationCapabilities(
                 false, "return-path", "pause-before-switchover", "auto-converge");

@@ -73,7 +73,7 @@ public final class PrimaryDetacher {
         qmp.yank(this::isPeerConnection);
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
         if (isLibvirtVm) {
-            new ResumeGuard(qmp).removeFromSource();
+            new ResumeGuard(qmp).allowResumeOnMigrationSource();
         }
         cancelSyncJobs();
         Await.runConcurrently(

@@ -66,7 +66,7 @@ public final class SyncProgressTracker {
                         doneBytes,
                         remainingBytes + laterStageBytes,
                         Duration.ofNanos(System.nanoTime()));
-        if (!recordAndCheckProgress(position)) {
+        if (!isAdvancing(position)) {
             throw new HypervisorException(
                     "the copy made no progress for " + stallTimeout.toSeconds() + " s", true);
         }
@@ -76,7 +76,7 @@ public final class SyncProgressTracker {
      * Records the position, and returns false once it has been unchanged for longer than the stall
      * timeout.
      */
-    public boolean recordAndCheckProgress(long position) {
+    public boolean isAdvancing(long position) {
         if (position != lastPosition) {
             lastPosition = position;
             lastAdvancedAt = TimeMark.now();

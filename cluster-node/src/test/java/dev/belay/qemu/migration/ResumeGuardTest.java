@@ -74,7 +74,7 @@ class ResumeGuardTest {
                     .hasMessageContaining("page cache still in use");
             assertThat(side.runState()).isNotEqualTo("running");
         }
-        new ResumeGuard(source).removeFromSource();
+        new ResumeGuard(source).allowResumeOnMigrationSource();
         assertResumes(source);
         new ResumeGuard(target).removeFromTarget();
         assertResumes(target);
@@ -97,7 +97,7 @@ class ResumeGuardTest {
         }
         await().atMost(TIMEOUT).until(() -> source.migrationStatus().equals("failed"));
 
-        new ResumeGuard(source).removeFromSource();
+        new ResumeGuard(source).allowResumeOnMigrationSource();
         assertResumes(source);
     }
 

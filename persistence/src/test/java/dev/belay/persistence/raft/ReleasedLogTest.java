@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks that this build can replay the Raft logs written by earlier releases. The resulting events
- * must match each release's {@code events.json}. {@code FirstReleaseDataTest} covers all of a
+ * must match each release's {@code events.json}. {@code Format1DataTest} covers all of a
  * cluster's stored data, but needs QEMU.
  */
 class ReleasedLogTest {

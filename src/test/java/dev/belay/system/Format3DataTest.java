@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * 3). The recording includes a backup.
  */
 @Tag("update")
-class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
+class Format3DataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.2.0");
     private static final Instant SIMULATED_RESTART_TIME = Instant.parse("2026-12-26T16:40:00Z");
 
@@ -28,9 +28,9 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @RegisterExtension
     static final LabExtension LAB =
-            new LabExtension("released3", ThirdReleaseDataTest::withRecordedData);
+            new LabExtension("released3", Format3DataTest::withRecordedData);
 
-    ThirdReleaseDataTest() {
+    Format3DataTest() {
         super(LAB, RECORDING);
     }
 

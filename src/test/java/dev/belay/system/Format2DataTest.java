@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
  * that release.
  */
 @Tag("update")
-class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
+class Format2DataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.1.0");
 
     @TempDir static Path directory;
@@ -22,7 +22,7 @@ class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
     static final LabExtension LAB =
             new LabExtension("released2", options -> RECORDING.unpack(options, directory));
 
-    SecondReleaseDataTest() {
+    Format2DataTest() {
         super(LAB, RECORDING);
     }
 

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 @Tag("smoke")
-class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
+class Format4DataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.3.0");
     private static final Instant SIMULATED_RESTART_TIME = Instant.parse("2026-12-31T01:00:00Z");
 
@@ -35,9 +35,9 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @RegisterExtension
     static final LabExtension LAB =
-            new LabExtension("gold", FourthReleaseDataTest::restoreRecordedCluster);
+            new LabExtension("gold", Format4DataTest::restoreRecordedCluster);
 
-    FourthReleaseDataTest() {
+    Format4DataTest() {
         super(LAB, RECORDING);
     }
 

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the upgrade from the recorded data of the first release (data format 1). */
 @Tag("update")
-class FirstReleaseDataTest extends ReleaseUpgradeTestBase {
+class Format1DataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("126c844");
 
     @TempDir static Path directory;
@@ -16,7 +16,7 @@ class FirstReleaseDataTest extends ReleaseUpgradeTestBase {
     static final LabExtension LAB =
             new LabExtension("released", options -> RECORDING.unpack(options, directory));
 
-    FirstReleaseDataTest() {
+    Format1DataTest() {
         super(LAB, RECORDING);
     }
 }
