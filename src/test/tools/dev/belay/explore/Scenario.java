@@ -146,7 +146,7 @@ public final class Scenario {
             case "agent-does" ->
                     scheduler.fenceAgentBehavior =
                             FairScheduler.FenceAgentBehavior.valueOf(toConstantName(target));
-            case "patience" -> scheduler.detectionTicks = Integer.parseInt(target);
+            case "detection-timeout" -> scheduler.detectionTicks = Integer.parseInt(target);
             case "next-start" -> nextStartOutcomes.put(target, argument.equals("left") ? 2 : 1);
             case "request" ->
                     takeStep(

@@ -1,5 +1,6 @@
 package dev.belay.cli.image;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.backup.Checksum;
 import dev.belay.cli.client.ApiPaths;
@@ -169,11 +170,9 @@ public final class ImageCommand extends ApiCommand {
                                     "There are no images. To add one: belay image add <file>");
                             return;
                         }
-                        TextTable.print(
-                                session.out(),
-                                response.body(),
-                                "name",
-                                "medium",
+                        var rows = response.body().<JsonNode>deepCopy();
+                        rows.forEach(row -> ((ObjectNode) row).set("iso", row.path("medium")));
+                        TextTable.print(session.out(), rows, "name", "iso",
                                 "sizeMiB",
                                 "servers",
                                 "vms");

@@ -38,7 +38,7 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
                 session.printSummary(response, () -> "This node has no tasks.");
             } else {
                 var rows = response.body().<JsonNode>deepCopy();
-                rows.forEach(task -> ((ObjectNode) task).put("progress", describeProgress(task)));
+                rows.forEach(task -> ((ObjectNode) task).put("progress", describeProgress(task)).set("started", task.path("startedAt")));
                 session.print(
                         response,
                         () ->
@@ -47,7 +47,7 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
                                         rows,
                                         "id",
                                         "title",
-                                        "startedAt",
+                                        "started",
                                         "state",
                                         "percent",
                                         "progress",

@@ -151,7 +151,7 @@ final class SnapshotCommands {
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
                                 .formatted(matches.size(), snapshot),
                         "Specify one of the directories listed by: belay vm backups %s --deleted"
-                                .formatted(vmName.orElseThrow()));
+                                .formatted(vmName.orElse("NAME")));
             }
             return matches.getFirst();
         }
