@@ -160,10 +160,11 @@ record ImageIngestion(
     }
 
     private Source<ProgressLine, ?> startImport(String name, Path file, AuditRecord auditRecord) {
-        return progressOrThrow(
-                hideTemporaryPath(
-                        HandlerGroup.await(importer.add(name, file.toString(), auditRecord)),
-                        file));
+        var reply = HandlerGroup.await(importer.add(name, file.toString(), auditRecord));
+        if (reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason)) {
+            reply = Reply.conflict(hideTemporaryPath(reason, file));
+        }
+        return progressOrThrow(reply).map(update -> update.error().map(error -> ProgressLine.failed(hideTemporaryPath(error, file))).orElse(update));
     }
 
     static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {
@@ -191,14 +192,8 @@ record ImageIngestion(
      * Removes the temporary path from an error message, along with any suggested command for fixing
      * the file. The file is deleted before the user sees the message.
      */
-    private static Reply<Source<ProgressLine, ?>> hideTemporaryPath(
-            Reply<Source<ProgressLine, ?>> reply, Path file) {
-        return reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason)
-                ? Reply.conflict(
-                        reason.replaceFirst(
-                                        " On this server, run: .*",
-                                        " Provide an uncompressed ISO or disk image.")
-                                .replace(file.toString(), "'" + file.getFileName() + "'"))
-                : reply;
+    private static String hideTemporaryPath(String error, Path file) {
+        return error.replaceFirst(" On this server, run: .*", " Provide an uncompressed ISO or disk image.")
+                .replace(file.toString(), "'" + file.getFileName() + "'");
     }
 }
