@@ -20,7 +20,7 @@ public record WatchdogStatus(long watchdogPid, long childPid, long childStartTic
 
     /**
      * Reads a status file, or returns empty if it is missing or malformed. The key "leash" holds
-     * the PID of the watchdog program, belay-leash.
+     * the PID of the watchdog program.
      */
     public static Optional<WatchdogStatus> read(Path file) {
         Map<String, String> values = new HashMap<>();
