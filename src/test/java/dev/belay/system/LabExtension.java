@@ -160,9 +160,8 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         for (var node : lab.nodes()) {
             lab.start(node);
             lab.resume(node);
-            lab.healNetwork(node);
-            lab.repair(node, ComponentFault.Component.values());
         }
+        lab.repairAll();
         lab.awaitReady(ClusterDriver.TIMEOUT);
         var cluster = new ClusterDriver(lab);
         for (var vm : lab.get("/api/v1/vms").orElseThrow()) {

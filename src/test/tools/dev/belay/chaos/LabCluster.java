@@ -313,7 +313,7 @@ final class LabCluster implements TargetCluster {
                 yield () -> lab.healNetwork(node);
             }
             case PACKET_LOSS -> {
-                lab.addPacketLoss(node);
+                lab.injectFault(node, ComponentFault.LINK_LOSSY);
                 yield () -> lab.healNetwork(node);
             }
             case CLOCK_AHEAD -> shiftClock(node, CLOCK_JUMP);

@@ -52,6 +52,10 @@ final class CommonOptions {
         }
     }
 
+    int printLabAction(String action, String text) {
+        return print(newJsonObject().put("name", labName).put("action", action), text);
+    }
+
     int printAction(String node, String action, String text) {
         return print(
                 newJsonObject().put("name", labName).put("node", node).put("action", action), text);

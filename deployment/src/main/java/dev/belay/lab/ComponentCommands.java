@@ -1,5 +1,7 @@
 package dev.belay.lab;
 
+import picocli.CommandLine.Mixin;
+import java.util.concurrent.Callable;
 import dev.belay.lab.ComponentFault.Component;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -7,8 +9,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * The {@code belay lab} subcommands that break and repair a node's disk or its uplink to the client
- * network.
+ * The {@code belay lab} subcommands that break and repair a node's disk or network links.
  */
 final class ComponentCommands {
     private ComponentCommands() {}
@@ -16,7 +17,7 @@ final class ComponentCommands {
     @Command(
             name = "fail",
             description = {
-                "Inject a disk or uplink failure on a node.",
+                "Inject a disk or network failure on a node.",
                 "The fault persists until `belay lab repair`, even across power cuts."
             })
     static final class Fail extends FaultCommands.NodeFaultCommand {
@@ -26,15 +27,16 @@ final class ComponentCommands {
                 paramLabel = "COMPONENT",
                 converter = LabConverters.ComponentConverter.class,
                 description =
-                        "disk (VM storage; the cluster log is unaffected) or uplink (the link to the client network).")
+                        "disk (VM storage; the cluster log is unaffected), uplink (to the client network) or link (to the cluster network).")
         private Component component = Component.DISK;
 
         @Option(
                 names = "--how",
                 paramLabel = "MODE",
                 description = {
-                    "Disk failure mode: error (default; all I/O fails), hang (writes block), full or read-only.",
-                    "Uplink failure mode: carrier (default; link down) or silent (all packets are dropped)."
+                    "Disk failure mode: error (default; all I/O fails), hang (writes block), full, read-only or slow (5 writes per second).",
+                    "Uplink failure mode: carrier (default; link down) or silent (all packets are dropped).",
+                    "Link failure mode: lossy (default; 1 in 10 packets is dropped), congested (50 Mbit/s with a 400 ms queue) or distant (500 ms round trip)."
                 })
         private Optional<String> mode = Optional.empty();
 
@@ -52,40 +54,47 @@ final class ComponentCommands {
 
     @Command(
             name = "repair",
-            description =
-                    "Repair a node's disk or uplink. By default, repair both and undo all cuts.")
-    static final class Repair extends FaultCommands.NodeFaultCommand {
+            description = {
+                "Repair a node's disk, uplink or link.",
+                "By default, repair all three, undo all cuts and resume a hung JVM."
+            })
+    static final class Repair implements Callable<Integer> {
+        @Mixin CommonOptions options = new CommonOptions();
+
+        @Parameters(
+                index = "0",
+                arity = "0..1",
+                paramLabel = "NODE",
+                description = "Node name (default: all nodes and the cluster switch).")
+        private Optional<String> node = Optional.empty();
 
         @Parameters(
                 index = "1",
                 arity = "0..1",
                 paramLabel = "COMPONENT",
                 converter = LabConverters.ComponentConverter.class,
-                description = "disk or uplink.")
+                description = "disk, uplink or link.")
         private Optional<Component> component = Optional.empty();
 
         @Override
         public Integer call() {
             var lab = options.openLab();
-            var repairedFaults =
-                    lab.repair(
-                            node.name,
-                            component
-                                    .map(selected -> new Component[] {selected})
-                                    .orElse(Component.values()));
-            if (component.isEmpty()) {
-                lab.healNetwork(node.name);
+            if (node.isEmpty()) {
+                lab.repairAll();
+                return options.printLabAction("repair", "all components and links are repaired");
             }
+            var name = node.get();
+            if (component.isEmpty()) {
+                lab.repairNode(name);
+                return options.printAction(
+                        name, "repair", "all components and links on " + name + " are repaired");
+            }
+            var outcome =
+                    lab.repair(name, component.get()).isEmpty() ? "was not broken" : "is repaired";
             return options.printAction(
-                    node.name,
+                    name,
                     "repair",
-                    component.isEmpty()
-                            ? "all components and links on " + node.name + " are repaired"
-                            : repairedFaults.isEmpty()
-                                    ? "the %s on %s was not broken"
-                                            .formatted(component.get().label(), node.name)
-                                    : "the %s on %s is repaired"
-                                            .formatted(component.get().label(), node.name));
+                    "the %s on %s %s".formatted(component.get().label(), name, outcome));
         }
     }
 }

@@ -18,6 +18,14 @@ public enum ComponentFault {
     DISK_FULL(Component.DISK, "full"),
     /** The kernel has detected corruption and made the file system read-only. */
     DISK_READ_ONLY(Component.DISK, "read-only"),
+    /** The node's processes complete five writes per second in total. */
+    DISK_SLOW(Component.DISK, "slow"),
+    /** The link drops 10% of the packets in each direction. */
+    LINK_LOSSY(Component.LINK, "lossy"),
+    /** The link carries 50 Mbit/s in each direction, and queues excess traffic for 400 ms. */
+    LINK_CONGESTED(Component.LINK, "congested"),
+    /** A round trip over the link takes 500 ms. */
+    LINK_DISTANT(Component.LINK, "distant"),
     /** The node's interface has no carrier. */
     UPLINK_CARRIER(Component.UPLINK, "carrier"),
     /** The link has a carrier, but drops all packets in both directions. */
@@ -27,7 +35,9 @@ public enum ComponentFault {
         /** The disk that holds the server's VMs. The node's own data is on a separate disk. */
         DISK("disk"),
         /** The link to the client network. */
-        UPLINK("uplink");
+        UPLINK("uplink"),
+        /** The link to the cluster network. */
+        LINK("link");
 
         private final String label;
 

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import java.time.Duration;
 import dev.belay.lab.ComponentFault.Component;
 import java.nio.file.Files;
 import java.time.Instant;
@@ -8,10 +9,14 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Breaks and repairs the disks and network uplinks of the nodes in a {@link Lab}. Each node's
+ * Breaks and repairs the disks and network links of the nodes in a {@link Lab}. Each node's
  * active faults are recorded in its {@link FaultMarkers}.
  */
 final class ComponentFaultInjector {
+    private static final int CONGESTED_MBPS = 50;
+    private static final int DISTANT_MBPS = 1000;
+    private static final Duration DISTANT_ONE_WAY_DELAY = Duration.ofMillis(250);
+
     private final LabHandle lab;
     private final LabDisks disks;
 
@@ -57,6 +62,14 @@ final class ComponentFaultInjector {
             case DISK_HANG -> disks.freeze(node);
             case DISK_FULL -> disks.fill(node);
             case DISK_READ_ONLY -> disks.makeReadOnly(node);
+            case DISK_SLOW -> new DiskThrottle(lab, node).apply();
+            case LINK_LOSSY -> network().addPacketLoss(lab.state().node(node));
+            case LINK_CONGESTED -> {
+                new SlowLink(lab, node).insert(Duration.ZERO, CONGESTED_MBPS);
+                network().forceCubic(true);
+            }
+            case LINK_DISTANT ->
+                    new SlowLink(lab, node).insert(DISTANT_ONE_WAY_DELAY, DISTANT_MBPS);
             case UPLINK_CARRIER -> network().takeUplinkDown(lab.state().node(node));
             case UPLINK_SILENT -> network().blackholeUplink(lab.state().node(node));
         }
@@ -84,6 +97,13 @@ final class ComponentFaultInjector {
             case DISK_ERROR, DISK_READ_ONLY -> disks.drive(node).repair();
             case DISK_HANG -> disks.thaw(node);
             case DISK_FULL -> disks.removeFiller(node);
+            case DISK_SLOW -> new DiskThrottle(lab, node).remove();
+            case LINK_LOSSY -> network().removePacketLoss(lab.state().node(node));
+            case LINK_CONGESTED -> {
+                new SlowLink(lab, node).remove();
+                network().forceCubic(isAnotherLinkCongested(node));
+            }
+            case LINK_DISTANT -> new SlowLink(lab, node).remove();
             case UPLINK_CARRIER, UPLINK_SILENT -> network().repairUplink(lab.state().node(node));
         }
     }
@@ -92,13 +112,26 @@ final class ComponentFaultInjector {
         return new LabNetwork(lab.state());
     }
 
+    private boolean hasFault(String node, ComponentFault fault) {
+        return lab.faultMarkers(node).activeFaults().contains(fault);
+    }
+
+    private boolean isAnotherLinkCongested(String node) {
+        return lab.nodes().stream()
+                .filter(other -> !other.equals(node))
+                .anyMatch(other -> hasFault(other, ComponentFault.LINK_CONGESTED));
+    }
+
     /**
-     * Thaws the disk if it has an injected hang, because processes that are blocked on it cannot
-     * exit.
+     * Suspends the faults that must not outlast a node's processes. Processes that are blocked on a
+     * disk cannot exit, and a relay loses its interface.
      */
-    void thawHungDisk(String node) {
-        if (lab.faultMarkers(node).activeFaults().contains(ComponentFault.DISK_HANG)) {
-            disks.thaw(node);
+    void suspendForPowerCut(String node) {
+        for (var fault : lab.faultMarkers(node).activeFaults()) {
+            switch (fault) {
+                case DISK_HANG, DISK_SLOW, LINK_CONGESTED, LINK_DISTANT -> clear(node, fault);
+                default -> {}
+            }
         }
     }
 
@@ -119,6 +152,15 @@ final class ComponentFaultInjector {
         }
     }
 
+    /** Applies a slow disk to a newly started node, whose processes do not inherit the limit. */
+    void reinjectAfterLaunch(String node) {
+        synchronized (lab.faultMarkers(node).lockFor(Component.DISK)) {
+            if (hasFault(node, ComponentFault.DISK_SLOW)) {
+                inject(node, ComponentFault.DISK_SLOW);
+            }
+        }
+    }
+
     /** Restores the faults that a simulated power cut clears as a side effect. */
     void reinjectAfterPowerCut(String node) {
         var markers = lab.faultMarkers(node);
@@ -127,12 +169,15 @@ final class ComponentFaultInjector {
                 markers.faultOf(component).ifPresent(fault -> reinjectAfterPowerCut(node, fault));
             }
         }
+        if (isAnotherLinkCongested(node)) {
+            network().forceCubic(true);
+        }
     }
 
     private void reinjectAfterPowerCut(String node, ComponentFault fault) {
         switch (fault) {
-            case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT -> inject(node, fault);
-            case DISK_ERROR, DISK_FULL, DISK_READ_ONLY -> {}
+            case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT, LINK_CONGESTED, LINK_DISTANT -> inject(node, fault);
+            case DISK_ERROR, DISK_FULL, DISK_READ_ONLY, DISK_SLOW, LINK_LOSSY -> {}
         }
     }
 }

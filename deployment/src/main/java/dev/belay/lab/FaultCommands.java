@@ -91,8 +91,16 @@ final class FaultCommands {
     @Command(name = "pause", description = "Pause all processes on a node (SIGSTOP).")
     static final class Pause extends NodeFaultCommand {
 
+        @Option(names = "--process", description = "Pause only the node's JVM, as if it hung.")
+        private boolean jvmOnly;
+
         @Override
         public Integer call() {
+            if (jvmOnly) {
+                options.openLab().pauseNodeProcess(node.name);
+                return options.printAction(
+                        node.name, "pause-process", "JVM on " + node.name + " paused");
+            }
             options.openLab().pause(node.name);
             return options.printAction(
                     node.name, "pause", "all processes on " + node.name + " paused");
@@ -170,7 +178,7 @@ final class FaultCommands {
         }
     }
 
-    @Command(name = "heal", description = "Restore a node's cluster link, undoing all cuts.")
+    @Command(name = "heal", description = "Restore a node's cluster link, undoing all its faults.")
     static final class Heal extends NodeFaultCommand {
 
         @Override
@@ -178,6 +186,37 @@ final class FaultCommands {
             options.openLab().healNetwork(node.name);
             return options.printAction(
                     node.name, "heal", "the cluster link on " + node.name + " is restored");
+        }
+    }
+
+    @Command(
+            name = "switch",
+            description = {
+                "Power the cluster switch off or on.",
+                "While it is off, no cluster link has a carrier. The client network is unaffected."
+            })
+    static final class Switch implements Callable<Integer> {
+        enum Power {
+            OFF,
+            ON
+        }
+
+        @Mixin CommonOptions options = new CommonOptions();
+
+        @Parameters(
+                paramLabel = "POWER",
+                converter = LabConverters.PowerConverter.class,
+                description = "off or on.")
+        private Power power = Power.ON;
+
+        @Override
+        public Integer call() {
+            if (power == Power.OFF) {
+                options.openLab().powerOffSwitch();
+                return options.printLabAction("switch-off", "the cluster switch is off");
+            }
+            options.openLab().powerOnSwitch();
+            return options.printLabAction("switch-on", "the cluster switch is on");
         }
     }
 

@@ -346,7 +346,12 @@ public final class Lab implements AutoCloseable {
         faults().pause(node);
     }
 
-    /** Sends SIGCONT to all of a node's processes. */
+    /** Sends SIGSTOP to the node's JVM only, as if it hung. */
+    public void pauseNodeProcess(String node) {
+        faults().pauseJvm(node);
+    }
+
+    /** Undoes {@link #pause} or {@link #pauseNodeProcess}. */
     public void resume(String node) {
         faults().resume(node);
     }
@@ -366,9 +371,14 @@ public final class Lab implements AutoCloseable {
         faults().cutNetwork(node, otherNode, direction);
     }
 
-    /** Drops 5% of a node's packets on the cluster network, in each direction. */
-    public void addPacketLoss(String node) {
-        faults().addPacketLoss(node);
+    /** Removes the carrier from all cluster links. The client network is unaffected. */
+    public void powerOffSwitch() {
+        faults().setSwitchPower(false);
+    }
+
+    /** Undoes {@link #powerOffSwitch}. Faults of individual links stay in effect. */
+    public void powerOnSwitch() {
+        faults().setSwitchPower(true);
     }
 
     /**
@@ -379,7 +389,7 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Undoes every {@link #cutNetwork}, {@link #addPacketLoss} and {@link #limitBandwidth} of that
+     * Undoes every {@link #cutNetwork}, {@link #limitBandwidth} and cluster link fault of that
      * node.
      */
     public void healNetwork(String node) {
@@ -412,6 +422,17 @@ public final class Lab implements AutoCloseable {
      */
     public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
         return new ComponentFaultInjector(handle).repair(node, List.of(components));
+    }
+
+    /** Repairs all of a node's components and links, and undoes {@link #pauseNodeProcess}. */
+    public void repairNode(String node) {
+        faults().repairNode(node);
+    }
+
+    /** Calls {@link #repairNode} for every node, and powers the switch on. */
+    public void repairAll() {
+        nodes().forEach(this::repairNode);
+        powerOnSwitch();
     }
 
     /**

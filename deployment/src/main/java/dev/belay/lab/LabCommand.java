@@ -31,6 +31,7 @@ import picocli.CommandLine.Spec;
             FaultCommands.Cut.class,
             FaultCommands.Heal.class,
             FaultCommands.Flap.class,
+            FaultCommands.Switch.class,
             FaultCommands.ShiftClock.class,
             ComponentCommands.Fail.class,
             ComponentCommands.Repair.class,

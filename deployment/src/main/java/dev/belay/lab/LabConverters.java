@@ -90,6 +90,13 @@ final class LabConverters {
         }
     }
 
+    static final class PowerConverter implements ITypeConverter<FaultCommands.Switch.Power> {
+        @Override
+        public FaultCommands.Switch.Power convert(String text) {
+            return parseEnum(FaultCommands.Switch.Power.class, text);
+        }
+    }
+
     static final class DurationConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import java.util.List;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,7 +33,7 @@ record LabFaults(LabHandle lab) {
         }
         var network = new LabNetwork(state);
         var killedAt = network.takeLinksDown(target);
-        lab.processes(node).killAll(() -> new ComponentFaultInjector(lab).thawHungDisk(node));
+        lab.processes(node).killAll(() -> new ComponentFaultInjector(lab).suspendForPowerCut(node));
         network.detachNode(target);
         try {
             if (flushDisk) {
@@ -81,12 +82,14 @@ record LabFaults(LabHandle lab) {
         return lab.processes(node).killAllExceptTunnelDaemon();
     }
 
-    Instant crashJvm(String node) {
+    private long requireJvmPid(String node) {
         lab.requirePoweredOn(node);
-        var pid =
-                lab.jvmPid(node)
-                        .orElseThrow(
-                                () -> new LabException("the JVM on " + node + " is not running"));
+        return lab.jvmPid(node)
+                .orElseThrow(() -> new LabException("the JVM on " + node + " is not running"));
+    }
+
+    Instant crashJvm(String node) {
+        var pid = requireJvmPid(node);
         var killedAt = Instant.now();
         lab.processes(node).kill(pid);
         return killedAt;
@@ -105,7 +108,36 @@ record LabFaults(LabHandle lab) {
 
     void resume(String node) {
         lab.requirePoweredOn(node);
-        lab.processes(node).resume();
+        if (!resumeHungJvm(node)) {
+            lab.processes(node).resume();
+        }
+    }
+
+    void pauseJvm(String node) {
+        lab.processes(node).pause(requireJvmPid(node));
+    }
+
+    /**
+     * Undoes {@link #pauseJvm}, and returns whether it was in effect. Guests that their watchdogs
+     * have paused in the meantime stay paused.
+     */
+    private boolean resumeHungJvm(String node) {
+        var hungJvm = lab.hungJvmPid(node);
+        hungJvm.ifPresent(pid -> lab.processes(node).resume(pid));
+        return hungJvm.isPresent();
+    }
+
+    void repairNode(String node) {
+        new ComponentFaultInjector(lab).repair(node, List.of(ComponentFault.Component.values()));
+        healNetwork(node);
+        resumeHungJvm(node);
+    }
+
+    void setSwitchPower(boolean on) {
+        // A node that starts concurrently must not miss the change.
+        try (var _ = LabStore.lock()) {
+            new LabNetwork(lab.state()).setSwitchPower(on);
+        }
     }
 
     void cutNetwork(String node, Lab.Direction direction) {
@@ -131,11 +163,6 @@ record LabFaults(LabHandle lab) {
                         direction != Lab.Direction.IN);
     }
 
-    void addPacketLoss(String node) {
-        var state = lab.state();
-        new LabNetwork(state).addPacketLoss(state.node(node));
-    }
-
     void limitBandwidth(String node, int megabitsPerSecond) {
         lab.requirePoweredOn(node);
         var state = lab.state();
@@ -145,6 +172,7 @@ record LabFaults(LabHandle lab) {
     void healNetwork(String node) {
         var state = lab.state();
         new LabNetwork(state).heal(state.node(node));
+        new ComponentFaultInjector(lab).repair(node, List.of(ComponentFault.Component.LINK));
     }
 
     void flapNetwork(String node, Duration interval, Duration duration) {
@@ -214,6 +242,7 @@ record LabFaults(LabHandle lab) {
                 new ComponentFaultInjector(lab).reinjectAfterPowerCut(node);
                 lab.files(node).prepareBoot(bootedState, bootedState.node(node));
                 lab.files(node).launch(bootedState, bootedState.node(node));
+                new ComponentFaultInjector(lab).reinjectAfterLaunch(node);
                 return true;
             }
             if (lab.isSupervisorRunning(node)) {
@@ -221,6 +250,7 @@ record LabFaults(LabHandle lab) {
             }
             lab.jvmPid(node).ifPresent(lab.processes(node)::kill);
             lab.files(node).launch(state, target);
+            new ComponentFaultInjector(lab).reinjectAfterLaunch(node);
             return true;
         }
     }

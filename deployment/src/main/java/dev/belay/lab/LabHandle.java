@@ -69,6 +69,18 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
                 : Optional.empty();
     }
 
+    /** Returns the PID of the node's JVM if it is paused while the node as a whole is not. */
+    Optional<Long> hungJvmPid(String node) {
+        var stoppedPids =
+                processes(node).listProcesses().stream()
+                        .filter(NodeProcesses.ProcessInfo::isStopped)
+                        .map(NodeProcesses.ProcessInfo::pid)
+                        .toList();
+        return stoppedPids.contains(files(node).supervisorPid().orElse(-1))
+                ? Optional.empty()
+                : jvmPid(node).filter(stoppedPids::contains);
+    }
+
     /** The supervisor is the process that starts and restarts the node's JVM. */
     boolean isSupervisorRunning(String node) {
         var pid = files(node).supervisorPid();

@@ -68,6 +68,9 @@ record LabInspector(LabHandle lab) {
         } else if (jvm.isEmpty()) {
             state = isSupervisorRunning ? State.RESTARTING : State.STOPPED;
             detail = isSupervisorRunning ? "JVM is restarting" : "JVM is not running";
+        } else if (jvm.get().isStopped() && lab.hungJvmPid(node.name()).isPresent()) {
+            state = State.HUNG;
+            detail = "JVM is paused";
         } else {
             var notReadyReason = LabApi.notReadyReason(node.api());
             state = notReadyReason.isEmpty() ? State.READY : State.NOT_READY;

@@ -164,6 +164,7 @@ final class LabLifecycle {
     private static void remove(LabStore store, String labName) {
         var disks = new LabDisks(store.labDirectory(labName));
         disks.thawAll();
+        DiskThrottle.removeAll(new LabHandle(store, labName, _ -> {}));
         LabNetwork.removeAll(labName);
         disks.unmountAll();
         LabStore.deleteTree(store.labDirectory(labName));

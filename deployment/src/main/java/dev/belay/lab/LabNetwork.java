@@ -34,7 +34,7 @@ import java.util.stream.Stream;
 final class LabNetwork {
     private static final String ALIAS_PREFIX = "belay-lab ";
 
-    private static final int LOSS_PERCENT = 5;
+    private static final int LOSS_PERCENT = 10;
 
     /**
      * The nftables rules of the cluster switch. Their sets hold blocked sources ("from"), blocked
@@ -131,9 +131,12 @@ final class LabNetwork {
                 """
                 link add name %1$s type veth peer name cl0 netns %2$s
                 link set dev %1$s master cluster
-                link set dev %1$s up
+                link set dev %1$s %3$s
                 """
-                        .formatted(LabPlan.switchPortName(node.name()), namespace),
+                        .formatted(
+                                LabPlan.switchPortName(node.name()),
+                                namespace,
+                                isSwitchOn() ? "up" : "down"),
                 "ip",
                 "-n",
                 switchNamespace,
@@ -262,16 +265,13 @@ final class LabNetwork {
      * a separate removal command could run seconds late on a busy machine.
      */
     void cutFor(LabState.Node node, Duration duration) {
+        var timeout = " timeout %ds%dms".formatted(duration.toSeconds(), duration.toMillisPart());
         runNft(
                 Stream.of("from", "to")
                         .map(set ->
                                 portRemovalCommands(set, node)
-                                        + "add element bridge belay %s { \"%s\" timeout %ds%dms }\n"
-                                                .formatted(
-                                                        set,
-                                                        LabPlan.switchPortName(node.name()),
-                                                        duration.toSeconds(),
-                                                        duration.toMillisPart()))
+                                        + setCommand(
+                                                "add", set, ports(node).map(port -> port + timeout)))
                         .collect(joining()));
     }
 
@@ -285,6 +285,49 @@ final class LabNetwork {
 
     void addPacketLoss(LabState.Node node) {
         runNft(portCommand("add", "bad", node));
+    }
+
+    void removePacketLoss(LabState.Node node) {
+        runNft(portRemovalCommands("bad", node));
+    }
+
+    /**
+     * Makes new cluster connections use CUBIC, or this machine's default again. CUBIC is the usual
+     * default and fills the queue of a congested link, whereas BBR keeps the queue short.
+     */
+    void forceCubic(boolean enabled) {
+        for (var node : lab.nodes()) {
+            // Ignore failures: the node may be off.
+            Shell.tryRun(
+                    "route change %s dev cl0 proto kernel scope link src %s %s\n"
+                            .formatted(
+                                    node.clusterAddress().replaceFirst("\\d+$", "0/24"),
+                                    node.clusterAddress(),
+                                    enabled ? "congctl cubic" : ""),
+                    "ip",
+                    "-n",
+                    LabPlan.namespace(lab.name(), node.name()),
+                    "-batch",
+                    "-");
+        }
+    }
+
+    /** Powers the cluster switch on or off. While it is off, no cluster link has a carrier. */
+    void setSwitchPower(boolean on) {
+        var state = on ? "up" : "down";
+        Shell.run("ip", "-n", switchNamespace, "link", "set", "dev", "cluster", state);
+        var commands =
+                lab.nodes().stream()
+                        .map(node -> LabPlan.switchPortName(node.name()))
+                        .map(port -> "link set dev %s %s\n".formatted(port, state))
+                        .collect(joining());
+        // Ignore failures: a node that is off has no port.
+        Shell.tryRun(commands, "ip", "-n", switchNamespace, "-force", "-batch", "-");
+    }
+
+    private boolean isSwitchOn() {
+        var result = Shell.tryRun("", "ip", "-n", switchNamespace, "link", "show", "cluster", "up");
+        return !result.out().isBlank();
     }
 
     void limitBandwidth(LabState.Node node, int megabitsPerSecond) {
@@ -335,10 +378,10 @@ final class LabNetwork {
                 "root");
     }
 
-    /** Removes all faults from a node's cluster link. */
+    /** Removes all cuts and the bandwidth limit from a node's cluster link. */
     void heal(LabState.Node node) {
         var portCommands =
-                Stream.of("from", "to", "bad").map(set -> portRemovalCommands(set, node));
+                Stream.of("from", "to").map(set -> portRemovalCommands(set, node));
         var portPairCommands =
                 lab.nodes().stream()
                         .filter(peer -> !peer.name().equals(node.name()))
@@ -358,16 +401,25 @@ final class LabNetwork {
     }
 
     private static String portCommand(String verb, String set, LabState.Node node) {
-        return "%s element bridge belay %s { \"%s\" }\n"
-                .formatted(verb, set, LabPlan.switchPortName(node.name()));
+        return setCommand(verb, set, ports(node));
     }
 
     private static String portPairCommand(String verb, LabState.Node from, LabState.Node to) {
-        return "%s element bridge belay between { \"%s\" . \"%s\" }\n"
-                .formatted(
-                        verb,
-                        LabPlan.switchPortName(from.name()),
-                        LabPlan.switchPortName(to.name()));
+        return setCommand(
+                verb,
+                "between",
+                ports(from).flatMap(source -> ports(to).map(target -> source + " . " + target)));
+    }
+
+    /** Returns the quoted names of both ports through which a node can reach the switch. */
+    private static Stream<String> ports(LabState.Node node) {
+        return Stream.of(LabPlan.switchPortName(node.name()), LabPlan.relayPortName(node.name()))
+                .map(port -> "\"" + port + "\"");
+    }
+
+    private static String setCommand(String verb, String set, Stream<String> elements) {
+        return "%s element bridge belay %s { %s }\n"
+                .formatted(verb, set, elements.collect(joining(", ")));
     }
 
     private void runNft(String commands) {
@@ -376,6 +428,10 @@ final class LabNetwork {
 
     /** Returns the state of each node's cluster link, by node name. */
     Map<String, LabStatus.Link> linkStates() {
+        if (!isSwitchOn()) {
+            return lab.nodes().stream()
+                    .collect(toMap(LabState.Node::name, _ -> LabStatus.Link.SWITCH_OFF));
+        }
         var blockedDestinations = portsInSet("to");
         var blockedSources = portsInSet("from");
         var portsInBlockedPairs =

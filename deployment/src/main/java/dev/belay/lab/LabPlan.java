@@ -182,4 +182,9 @@ final class LabPlan {
     static String switchPortName(String node) {
         return "c-" + node;
     }
+
+    /** Returns the switch port that replaces a node's own while it has a {@link SlowLink}. */
+    static String relayPortName(String node) {
+        return "r-" + node;
+    }
 }

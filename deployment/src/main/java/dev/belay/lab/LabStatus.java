@@ -20,6 +20,8 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
         RESTARTING("restarting"),
         /** All processes of the node are suspended by SIGSTOP. */
         PAUSED("paused"),
+        /** Only the node's JVM is suspended by SIGSTOP. */
+        HUNG("hung"),
         /** The node's JVM is down and will not be restarted. Its guests may still be running. */
         STOPPED("stopped"),
         /** The node's power is cut. */
@@ -47,6 +49,8 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
         CUT_OUT("cut-out"),
         /** Only traffic to or from specific peers is dropped. */
         CUT_PAIR("cut-pair"),
+        /** The link has no carrier, because the cluster switch is off. */
+        SWITCH_OFF("switch-off"),
         /** The node's power is off. */
         DOWN("down");
 

@@ -32,7 +32,7 @@ final class LabStatusFormatter {
 
     static String toTable(LabStatus status) {
         var text = new StringBuilder("Lab: " + status.name() + "\n");
-        var rowFormat = "  %-10s %-8s %-10s %-8s %-24s %s%n";
+        var rowFormat = "  %-10s %-8s %-10s %-10s %-24s %s%n";
         text.append(
                 rowFormat.formatted("NODE", "ROLE", "STATE", "LINK", "API", "").stripTrailing());
         for (var node : status.nodes()) {

@@ -179,6 +179,16 @@ record NodeProcesses(String namespace) {
                 "stopped", "STOP", process -> !process.isStopped() && !process.isTunnelDaemon());
     }
 
+    void pause(long pid) {
+        signalUntilNoneMatch(
+                "stopped", "STOP", process -> process.pid == pid && !process.isStopped());
+    }
+
+    void resume(long pid) {
+        signalUntilNoneMatch(
+                "resumed", "CONT", process -> process.pid == pid && process.isStopped());
+    }
+
     void resume() {
         signalUntilNoneMatch("resumed", "CONT", ProcessInfo::isStopped);
     }

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import java.io.OutputStream;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
@@ -84,12 +85,22 @@ final class FakeLabNode {
                 .start(() -> {
                     while (true) {
                         try {
-                            connections.add(listener.accept());
+                            var connection = listener.accept();
+                            connections.add(connection);
+                            Thread.ofVirtual().start(() -> discardInput(connection));
                         } catch (IOException e) {
                             return;
                         }
                     }
                 });
+    }
+
+    private static void discardInput(Socket connection) {
+        try {
+            connection.getInputStream().transferTo(OutputStream.nullOutputStream());
+        } catch (IOException _) {
+            // The peer is gone.
+        }
     }
 
     /**

@@ -43,6 +43,8 @@ class LabCommandTest {
         "fail alpha fan, disk, uplink",
         "fail alpha disk --how silent, 'error, hang, full, read-only'",
         "fail alpha uplink --how hang, 'carrier, silent'",
+        "fail alpha link --how slow, 'lossy, congested, distant'",
+        "switch reboot, 'off, on'",
         "vm web --level best, 'restart, component or system'",
         "vm Web, 40 lowercase letters",
         "vm web --level system --disk shared, mirrored or none",
