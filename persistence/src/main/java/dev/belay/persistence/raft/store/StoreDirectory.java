@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft.store;
 
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,11 +47,16 @@ public final class StoreDirectory {
         Files.createDirectories(directory);
         if (Files.exists(openMarker) && !Files.readString(openMarker).equals(bootId())) {
             discard("the machine went down while the store was open");
+            // Another crash must not bring the store back without its marker.
+            DurableFile.force(directory);
+            Files.delete(openMarker);
+        }
+        // The marker must be durable before the first write to the store. An existing one is kept,
+        // so that restarting the process needs no free space.
+        if (!Files.exists(openMarker)) {
+            DurableFile.write(openMarker, bootId());
         }
         var store = openOrRecreate();
-        // Update the marker now. If the restore below fails, an outdated marker would make the next
-        // attempt discard the store again.
-        Files.writeString(openMarker, bootId());
         if (snapshot.isPresent() && appliedIndex(store) < snapshot.get().getIndex()) {
             store.close();
             restore(snapshot.get());

@@ -124,8 +124,7 @@ final class VoterDirectory {
     }
 
     void markResyncing() throws IOException {
-        Files.createDirectories(directory);
-        Files.writeString(resyncMarker(), "");
+        DurableFile.write(resyncMarker(), "");
     }
 
     void clearResyncMarker() throws IOException {
