@@ -1,5 +1,8 @@
 package dev.belay.fencing;
 
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutionException;
 import java.io.IOException;
 import java.io.StringReader;
 import java.time.Duration;
@@ -59,13 +62,20 @@ public final class FenceAgentMetadata {
 
     /**
      * Returns why the program cannot be trusted, or empty if no reason is known. A program that
-     * prints no metadata, or times out, is assumed to be the operator's own script and is trusted.
+     * prints no metadata is assumed to be the operator's own script and is trusted. A standard
+     * agent that times out is not, because its metadata might have rejected it (safety rule 15).
      *
      * @throws IOException if the program cannot be started
      */
     Optional<String> rejectionReason(String program, Duration timeout)
             throws IOException, InterruptedException {
-        return rejectionReason(program, fetch(program, timeout));
+        fetch(program, timeout);
+        if (FenceAgentProgram.isStandardAgent(program) && !cache.containsKey(program)) {
+            return Optional.of(
+                    program
+                            + " did not print its metadata in time, so it is not known to cut the power");
+        }
+        return cachedRejectionReason(program);
     }
 
     private static Optional<String> rejectionReason(
@@ -97,9 +107,13 @@ public final class FenceAgentMetadata {
         if (call.exitStatus().isEmpty()) {
             return Optional.empty();
         }
-        var descriptor = parse(call.awaitOutput());
-        cache.put(program, descriptor);
-        return descriptor;
+        try {
+            var descriptor = parse(call.output().get(1, TimeUnit.SECONDS));
+            cache.put(program, descriptor);
+            return descriptor;
+        } catch (ExecutionException | TimeoutException _) {
+            return Optional.empty();
+        }
     }
 
     /** Parses the XML. Returns empty if it contains no complete list of actions. */

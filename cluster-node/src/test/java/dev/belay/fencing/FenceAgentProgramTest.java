@@ -111,6 +111,19 @@ class FenceAgentProgramTest {
     }
 
     @Test
+    void metadataTimeoutRejectsOnlyStandardAgent() throws Exception {
+        var metadata = new FenceAgentMetadata();
+        var timeout = Duration.ofMillis(50);
+        var standardAgent = writeScript("fence_san", "exec sleep 600").toString();
+        var customAgent = writeScript("exec sleep 600").toString();
+
+        assertThat(metadata.rejectionReason(standardAgent, timeout).orElseThrow())
+                .contains("did not print its metadata");
+        assertThat(metadata.cachedRejectionReason(standardAgent)).as("the next call").isEmpty();
+        assertThat(metadata.rejectionReason(customAgent, timeout)).isEmpty();
+    }
+
+    @Test
     void acceptsAgentThatCutsPower() throws Exception {
         var agent =
                 agent(
