@@ -138,17 +138,15 @@ public final class ReplicaQmp {
      */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {
-            var client = replica.isMirror() ? storageQmp : qemuQmp;
-            if (client != null && client.isOpen()) {
+            if (isOpen(replica.isMirror() ? storageQmp : qemuQmp)) {
                 return;
             }
             log.warn("{} is running but not responding on QMP; reconnecting", replica.replicaId());
             try {
-                // There is no connection yet if the storage daemon was paused when Belay restarted.
-                if (storageQmp == null) {
+                if (!isOpen(storageQmp)) {
                     reconnectStorage(RECONNECT_TIMEOUT);
                 }
-                if (!replica.manifest().isMirror()) {
+                if (!replica.manifest().isMirror() && !isOpen(qemuQmp)) {
                     replica.reconcileGuestState(connectQemu(RECONNECT_TIMEOUT));
                 }
             } catch (QmpException e) {
@@ -161,6 +159,10 @@ public final class ReplicaQmp {
         if (!replica.isMainProcessAlive()) {
             exitMonitor.checkExitAsync();
         }
+    }
+
+    private static boolean isOpen(@Nullable QmpClient client) {
+        return client != null && client.isOpen();
     }
 
     /** Connects to a replica that kept running while Belay restarted. */
@@ -233,6 +235,15 @@ public final class ReplicaQmp {
         public void onClose(String reason) {
             if (!replica.isMirror() && replica.manifest().storage().isPresent()) {
                 Thread.ofVirtual().start(() -> onStorageLost(reason));
+            } else if (replica.isMirror() && replica.isRunning()) {
+                Thread.ofVirtual().start(this::reconnectUnlessExiting);
+            }
+        }
+
+        /** A mirror's exit is detected elsewhere, and follows shortly after its connection closes. */
+        private void reconnectUnlessExiting() {
+            if (Await.sleepMillis(RECONNECT_DELAY_MILLIS) && replica.isMainProcessAlive()) {
+                reconnect();
             }
         }
 
