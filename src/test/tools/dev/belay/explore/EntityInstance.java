@@ -99,6 +99,7 @@ final class EntityInstance {
                 unappliedEventCount,
                 Objects.requireNonNull(normalizedState),
                 relativeTimers,
-                fenceAgentCalledFor);
+                fenceAgentCalledFor,
+                hasIgnoredResponse);
     }
 }
