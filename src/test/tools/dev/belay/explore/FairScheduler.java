@@ -35,7 +35,7 @@ final class FairScheduler {
      * {@link #detectionTicks} is multiplied by this factor if only the node process has crashed.
      * The longer wait lets the process restart.
      */
-    private static final int RESTART_GRACE_FACTOR = 5;
+    static final int RESTART_GRACE_FACTOR = 5;
 
     private static final int MAX_STARTUP_ROUNDS = 12;
 
@@ -45,6 +45,12 @@ final class FairScheduler {
 
     /** How long a server must be unreachable before the failure is detected. */
     int detectionTicks = 3;
+
+    /**
+     * {@link #detectionTicks} is multiplied by this factor if only the node process hangs. Searches
+     * leave it at 1, because probes can be lost, and so safety must not depend on a longer wait.
+     */
+    int hangGraceFactor = 1;
 
     private final int[] unreachableTicks;
 
@@ -209,15 +215,26 @@ final class FairScheduler {
             if (isReachable && state instanceof ServerState.Suspect) {
                 takeStep(Verb.REPORT_REACHABLE, server.index, 0);
             }
-            int timeoutTicks =
-                    hasOnlyNodeProcessCrashed(server)
-                            ? RESTART_GRACE_FACTOR * detectionTicks
-                            : detectionTicks;
+            int timeoutTicks = graceFactor(server) * detectionTicks;
             if (unreachableTicks[server.index] >= timeoutTicks
                     && ServerState.asLive(state).isPresent()) {
                 takeStep(Verb.REPORT_UNREACHABLE, server.index, 0);
             }
         }
+    }
+
+    private int graceFactor(ServerModel server) {
+        if (hasOnlyNodeProcessCrashed(server)) {
+            return RESTART_GRACE_FACTOR;
+        }
+        return isOnlyNodeProcessHung(server) ? hangGraceFactor : 1;
+    }
+
+    private boolean isOnlyNodeProcessHung(ServerModel server) {
+        return world.jvmStates[server.nodeIndex()] == JvmState.PAUSED
+                && !world.isIsolated(server.nodeIndex())
+                && server.hypervisor.qemus.stream()
+                        .anyMatch(qemu -> qemu.watchdog() == QemuModel.WatchdogState.RUNNING);
     }
 
     private boolean hasOnlyNodeProcessCrashed(ServerModel server) {

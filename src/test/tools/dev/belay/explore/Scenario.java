@@ -31,6 +31,7 @@ public final class Scenario {
         stepper = new Stepper(world);
         scheduler = new FairScheduler(world, stepper);
         scheduler.fenceAgentBehavior = fenceAgent;
+        scheduler.hangGraceFactor = FairScheduler.RESTART_GRACE_FACTOR;
         scheduler.stepFilter = this::allowsStep;
     }
 
@@ -147,6 +148,7 @@ public final class Scenario {
                     scheduler.fenceAgentBehavior =
                             FairScheduler.FenceAgentBehavior.valueOf(toConstantName(target));
             case "detection-timeout" -> scheduler.detectionTicks = Integer.parseInt(target);
+            case "hang-grace" -> scheduler.hangGraceFactor = Integer.parseInt(target);
             case "next-start" -> nextStartOutcomes.put(target, argument.equals("left") ? 2 : 1);
             case "request" ->
                     takeStep(
@@ -263,6 +265,9 @@ public final class Scenario {
         if (step.verb() == Verb.DELIVER) {
             var envelope = world.findEnvelope(step.a());
             return envelope == null || !heldMessageKinds.contains(messageKind(envelope.message()));
+        }
+        if (step.verb() == Verb.REPORT_REACHABLE) {
+            return !heldMessageKinds.contains("Responded");
         }
         if (step.verb() == Verb.COMPLETE_OPERATION) {
             var server = world.servers[step.a()];

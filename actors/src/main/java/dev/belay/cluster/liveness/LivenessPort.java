@@ -182,7 +182,6 @@ public final class LivenessPort implements AutoCloseable {
         register(NodeReport.REQUEST, _ -> NodeReport.REQUEST + " UNKNOWN");
         setApiOpenToAll(false);
         setRemovalListener(_ -> {});
-        setVersionUpgradeListener(_ -> {});
     }
 
     /**
@@ -242,7 +241,7 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * Sets the listener that records an upcoming cluster version on disk. The requesting node waits
-     * until the listener returns.
+     * until the listener returns. Without a listener, the request is refused.
      */
     public void setVersionUpgradeListener(IntConsumer listener) {
         // Versions that this build does not support have no handler and are refused.

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * breaks.
  *
  * <p>A server also runs watchdogs, which supervise its VM processes and outlive its node process.
- * If the node process refuses connections, this class probes the watchdogs' port too.
+ * If the node process refuses connections or is silent, the watchdogs' port is probed too.
  */
 final class LivenessProbe {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessProbe.class);
@@ -30,6 +31,10 @@ final class LivenessProbe {
     private static final int RETRY_INTERVAL_MILLIS = 50;
     private static final int REPLY_TIMEOUT_MILLIS = 400;
     private static final int CONNECT_TIMEOUT_MILLIS = 250;
+
+    /** Short enough that the watchdogs have been probed by the time a reply times out. */
+    private static final Duration REPLY_OVERDUE_AFTER =
+            Duration.ofMillis(PROBE_INTERVAL_MILLIS + REPLY_TIMEOUT_MILLIS / 4);
 
     /** Receives each probe result on the probe thread. */
     interface Listener {
@@ -54,6 +59,7 @@ final class LivenessProbe {
     private final LivenessPort.Ports ports;
     private final Supplier<Optional<Long>> removedMemberUid;
     private final Listener listener;
+    private final WatchdogProbe watchdogProbe;
     private volatile boolean stopped;
 
     /** Kept so that an unexpected reply is logged only once. Accessed only by the probe thread. */
@@ -68,6 +74,7 @@ final class LivenessProbe {
         this.ports = ports;
         this.removedMemberUid = removedMemberUid;
         this.listener = listener;
+        this.watchdogProbe = new WatchdogProbe(address(ports.watchdogs()), REPLY_OVERDUE_AFTER);
     }
 
     /**
@@ -84,6 +91,8 @@ final class LivenessProbe {
             Listener listener) {
         var probe = new LivenessProbe(server, ports, removedMemberUid, listener);
         LivenessPort.startThread("watch-" + server.name(), probe::run);
+        LivenessPort.startThread(
+                "watchdogs-" + server.name(), () -> probe.watchdogProbe.run(() -> probe.stopped));
         return () -> probe.stopped = true;
     }
 
@@ -94,7 +103,7 @@ final class LivenessProbe {
                 connection.setTcpNoDelay(true);
                 probeWhileConnected(connection);
             } catch (SocketTimeoutException e) {
-                listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
+                reportSilence();
             } catch (IOException e) {
                 onConnectionError(e);
             }
@@ -115,6 +124,7 @@ final class LivenessProbe {
             if (line == null) {
                 throw new IOException("closed");
             }
+            watchdogProbe.onNodeReplied();
             var status = parseStatus(line);
             listener.onResult(
                     status.isPresent() ? ConnectResult.ANSWERED : ConnectResult.SILENT,
@@ -156,12 +166,16 @@ final class LivenessProbe {
         }
     }
 
+    private void reportSilence() {
+        listener.onResult(ConnectResult.SILENT, watchdogProbe.result());
+    }
+
     private void onConnectionError(IOException error) {
         // If the node process has died, a new connection is refused.
         if (ConnectErrors.isRefused(error) || tryConnect(ports.node()) == ConnectResult.REFUSED) {
             onConnectionRefused();
         } else {
-            listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
+            reportSilence();
             Await.sleepMillis(RETRY_INTERVAL_MILLIS);
         }
     }
@@ -175,7 +189,7 @@ final class LivenessProbe {
         if (tryConnect(server.port()) == ConnectResult.REFUSED) {
             listener.onResult(ConnectResult.REFUSED, tryConnect(ports.watchdogs()));
         } else {
-            listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
+            reportSilence();
         }
         Await.sleepMillis(RETRY_INTERVAL_MILLIS);
     }

@@ -93,7 +93,7 @@ public record ServerLiveness(
      *
      * @param silenceTimeout how long probes may go unanswered after the heartbeats have stopped
      * @param refusalTimeout how long the node process may refuse connections while VMs might be
-     *     running. This gives the service manager time to restart the process
+     *     running, or hang while their watchdogs respond. This gives the process time to recover
      * @param absenceTimeout how long a server may stay out of the cluster without a sign of life
      */
     public record Timeouts(
@@ -229,32 +229,46 @@ public record ServerLiveness(
                             false);
             case REFUSED ->
                     lostIfTimedOut(
-                            hasElapsed(
-                                            now,
-                                            lastSignOfLife,
-                                            max(
-                                                    timeouts.absenceTimeout(),
-                                                    timeouts.refusalTimeout()))
-                                    || (wasEverUp
-                                            && hasElapsed(
-                                                    now,
-                                                    nodeProbes.startedAt().monotonic(),
-                                                    timeouts.refusalTimeout())),
+                            isProcessOverdue(
+                                    now,
+                                    lastSignOfLife,
+                                    nodeProbes.startedAt().monotonic(),
+                                    timeouts),
                             "node process exited and has not restarted",
                             true);
-            case SILENT ->
-                    lostIfTimedOut(
-                            hasElapsed(now, lastSignOfLife, timeouts.absenceTimeout())
-                                    || (wasEverUp
-                                            && hasElapsed(
-                                                    now,
-                                                    streakStart,
-                                                    respondingAgainAt.isPresent()
-                                                            ? STARTUP_GRACE
-                                                            : timeouts.silenceTimeout())),
-                            "not responding",
-                            false);
+            // A hung process gets as much time as a crashed one. The wait must end, because
+            // watchdogs also respond on an otherwise unusable server (safety rule 13).
+            case SILENT -> {
+                boolean mayRecover =
+                        isOnlyNodeProcessHung()
+                                && !isProcessOverdue(now, lastSignOfLife, streakStart, timeouts);
+                yield lostIfTimedOut(
+                        !mayRecover && isSilentTooLong(now, lastSignOfLife, streakStart, timeouts),
+                        "not responding",
+                        false);
+            }
         };
+    }
+
+    private boolean isOnlyNodeProcessHung() {
+        return nodeProbes.result() == ConnectResult.SILENT
+                && watchdogProbes.result() == ConnectResult.ANSWERED;
+    }
+
+    /** Returns whether a crashed or hung node process has used up its time to recover. */
+    private boolean isProcessOverdue(
+            Duration now, Duration lastSignOfLife, Duration failedAt, Timeouts timeouts) {
+        var absenceLimit = max(timeouts.absenceTimeout(), timeouts.refusalTimeout());
+        return hasElapsed(now, lastSignOfLife, absenceLimit)
+                || (wasEverUp && hasElapsed(now, failedAt, timeouts.refusalTimeout()));
+    }
+
+    private boolean isSilentTooLong(
+            Duration now, Duration lastSignOfLife, Duration silentSince, Timeouts timeouts) {
+        var silenceLimit =
+                respondingAgainAt.isPresent() ? STARTUP_GRACE : timeouts.silenceTimeout();
+        return hasElapsed(now, lastSignOfLife, timeouts.absenceTimeout())
+                || (wasEverUp && hasElapsed(now, silentSince, silenceLimit));
     }
 
     private static Verdict lostIfTimedOut(
@@ -309,12 +323,18 @@ public record ServerLiveness(
 
     /**
      * Returns how long the server has been silent. This is measured from the first unanswered
-     * probe, because probes detect silence sooner than heartbeats do.
+     * probe, because probes detect silence sooner than heartbeats do. If the watchdogs went silent
+     * later than the node process, it is measured from then.
      */
     public Duration silenceDuration(Duration now) {
-        return missingSince.isPresent() && nodeProbes.result() == ConnectResult.SILENT
-                ? now.minus(nodeProbes.startedAt().monotonic())
-                : Duration.ZERO;
+        if (missingSince.isEmpty() || nodeProbes.result() != ConnectResult.SILENT) {
+            return Duration.ZERO;
+        }
+        var nodeSilentSince = nodeProbes.startedAt().monotonic();
+        return now.minus(
+                isOnlyNodeProcessHung()
+                        ? nodeSilentSince
+                        : max(nodeSilentSince, watchdogProbes.startedAt().monotonic()));
     }
 
     /** Describes the observations for the failover timeline. */
@@ -334,7 +354,7 @@ public record ServerLiveness(
         observations.add(
                 new Evidence(
                         nodeProbes.startedAt().wallClock(), observer, describeNodeProbes(server)));
-        if (nodeProbes.result() == ConnectResult.REFUSED) {
+        if (nodeProbes.result() == ConnectResult.REFUSED || isOnlyNodeProcessHung()) {
             observations.add(
                     new Evidence(
                             watchdogProbes.startedAt().wallClock(),

@@ -178,6 +178,29 @@ class LivenessPortTest {
     }
 
     @Test
+    void watchdogsOfHungProcessRespondOnlyWhileTheyCloseConnections() throws IOException {
+        var loopback = InetAddress.getByName("127.0.0.1");
+        try (var node = new ServerSocket(0, 50, loopback);
+                var watchdog = new ServerSocket(0, 1000, loopback)) {
+            var stopProbe =
+                    startProbe(node.getLocalPort(), node.getLocalPort(), watchdog.getLocalPort());
+            try {
+                var onlyNodeHangs = new ProbeResult(ConnectResult.SILENT, ConnectResult.ANSWERED);
+                await().atMost(20, TimeUnit.SECONDS)
+                        .pollInterval(Duration.ofMillis(1))
+                        .until(() -> {
+                            watchdog.accept().close();
+                            return results.contains(onlyNodeHangs);
+                        });
+                // From now on, only the kernel accepts connections.
+                awaitProbeResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
+            } finally {
+                stopProbe.run();
+            }
+        }
+    }
+
+    @Test
     void closedLivenessPortCountsAsSilentWhileClusterPortIsOpen() throws IOException {
         int closedPort = freePort();
         try (var clusterSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
@@ -211,7 +234,7 @@ class LivenessPortTest {
         "belay/1 endpoint, endpoint GUARDED",
         "belay/1 leaving, leaving NO",
         "belay/1 report, report UNKNOWN",
-        "belay/1 remember 2, remember 2",
+        "belay/1 remember 2, refused",
         "belay/1 removed 5, here alpha",
         "belay/1 removed x, refused not a UID: x",
         "belay/1 renew 1 alpha 7, refused the journal is not up",

@@ -261,6 +261,47 @@ class ServerLivenessTest {
     }
 
     @Nested
+    class WhenOnlyNodeProcessHangs {
+        private final Timeline timeline =
+                Timeline.ofHealthyServer()
+                        .probeRepeatedly(1000, 3000, ConnectResult.SILENT, ConnectResult.ANSWERED)
+                        .setHeartbeats(1800, false);
+
+        @Test
+        void getsRestartGracePeriodButNoMore() {
+            assertThat(timeline.verdictAt(4300)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(4301)).isEqualTo(Verdict.Lost.class);
+            assertThat(timeline.evidence())
+                    .anyMatch(line -> line.contains("watchdogs accept connections"));
+        }
+
+        @Test
+        void gracePeriodEndsWhenWatchdogsGoSilent() {
+            timeline.probe(3100, ConnectResult.SILENT, ConnectResult.SILENT);
+            assertThat(timeline.verdictAt(3100)).isEqualTo(Verdict.Lost.class);
+            assertThat(timeline.liveness.silenceDuration(Duration.ofMillis(3200))).hasMillis(100);
+        }
+
+        /** The cluster evicts a hung node, which therefore restarts when it recovers. */
+        @Test
+        void recoveredProcessGetsTimeToRestart() {
+            timeline.probe(4200, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                    .probeRepeatedly(4300, 6800, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            assertThat(timeline.verdictAt(6800)).isEqualTo(Verdict.Wait.class);
+        }
+
+        @Test
+        void processThatKeepsHangingIsEventuallyLost() {
+            for (long at = 4000; at < 19_000; at += 1000) {
+                timeline.probe(at, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                timeline.probe(at + 500, ConnectResult.SILENT, ConnectResult.ANSWERED);
+            }
+            assertThat(timeline.verdictAt(19_000)).isEqualTo(Verdict.Wait.class);
+            assertThat(timeline.verdictAt(19_001)).isEqualTo(Verdict.Lost.class);
+        }
+    }
+
+    @Nested
     class WhenProbesTimeOut {
         @Test
         void isLostShortlyAfterHeartbeatsStop() {
