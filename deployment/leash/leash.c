@@ -10,11 +10,13 @@
 // waited in its socket meanwhile.
 //
 // A program that may be paused is stopped instead of killed, and held so until the quorum's word wakes it.
+// If it holds a shared disk's lock, it is killed after a time limit, or as soon as another server needs the lock.
 //
 // README.md beside this file tells the commands and the status file.
 
 #define _GNU_SOURCE
 #include "confine.h"
+#include "epoch.h"
 #include "foreign.h"
 
 #include <arpa/inet.h>
@@ -42,7 +44,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { CLIENTS = 16, LINE = 128, MOST_FILES = 1024, HELD_POLL_MS = 10 };
+enum { CLIENTS = 16, LINE = 256, MOST_FILES = 1024, HELD_POLL_MS = 10 };
 
 static const char usage[] =
     "usage: belay-leash --socket PATH --status PATH --deadline BOOTTIME_NS [--kill-budget MS] [--log PATH]\n"
@@ -50,6 +52,7 @@ static const char usage[] =
     "                   (-- PROGRAM [ARGUMENT...] | --hold PID:START)\n"
     "       belay-leash --confine GRANTS -- PROGRAM [ARGUMENT...]     (in the foreground, without a deadline)\n"
     "       belay-leash --tell SOCKET COMMAND...     (status, extend NS, wake NS, pause, pausable,\n"
+    "                                                 pausable-for MS EPOCH FILE,\n"
     "                                                 killable, hurry, domain ID, arm NS, disarm, kill, expire)\n"
     "       belay-leash --now                        (prints CLOCK_BOOTTIME in ns)\n";
 
@@ -61,6 +64,8 @@ static bool kill_group;
 // What is so.
 static enum { RUNNING, PAUSED, KILLING, EXPIRED, ENDED } state = RUNNING; // KILLING, EXPIRED: SIGKILL is sent, the end not yet seen
 static bool pausable;
+static int64_t pause_limit; // zero: a pause may last forever
+static int64_t paused_at;
 static bool still; // PAUSED, and the kernel has said that it stands
 static int strikes; // so often it went on without our word
 static int64_t still_by; // it is killed if it does not stand by then
@@ -120,10 +125,10 @@ static int64_t due(void) {
 }
 
 static void set_timer(void) {
-    int64_t at = state == PAUSED ? still_by : due();
+    int64_t at = state != PAUSED ? due() : still ? paused_at + pause_limit : still_by;
     if (at < 1) at = 1; // zero would mean "never"
     struct itimerspec when = {.it_value = {.tv_sec = at / 1000000000, .tv_nsec = at % 1000000000}};
-    if (!armed) memset(&when, 0, sizeof when);
+    if (state == PAUSED ? still && !pause_limit : !armed) memset(&when, 0, sizeof when);
     if (timerfd_settime(timer, TFD_TIMER_ABSTIME, &when, NULL) != 0) kill_child(); // no clock, no life
 }
 
@@ -156,6 +161,7 @@ static void stop_child(void) {
 static void hold_still(void) {
     if (stands()) {
         still = true;
+        set_timer();
         favour_child(false);
         return;
     }
@@ -170,13 +176,28 @@ static void hold_still(void) {
     state = EXPIRED;
 }
 
+static void begin_pause(void) {
+    state = PAUSED;
+    paused_at = now();
+    strikes = 0;
+    stop_child();
+}
+
+static void limit_pause(void) {
+    bool limited = state == PAUSED && pause_limit;
+    // Starting the reader takes time, so it waits until the child has stopped.
+    if (is_superseded(limited && still) || (limited && now() >= paused_at + pause_limit)) {
+        kill_child();
+        state = EXPIRED;
+    }
+}
+
 static void enforce(void) {
     if (state == PAUSED) hold_still();
+    limit_pause();
     if (state != RUNNING || !armed || now() < due()) return;
     if (pausable) {
-        state = PAUSED;
-        strikes = 0;
-        stop_child();
+        begin_pause();
     } else {
         kill_child();
         state = EXPIRED;
@@ -345,18 +366,25 @@ static const char *wake(const char *text) {
 static const char *pause_now(void) {
     if (state != RUNNING) return too_late();
     if (!pausable) return "refused: not pausable";
-    state = PAUSED;
-    strikes = 0;
-    stop_child();
+    begin_pause();
     return "ok";
 }
 
-static const char *may_be_paused(bool may) {
+static const char *may_be_paused(bool may, int64_t limit) {
     if (may && kill_group) return "refused: cannot verify that a process group is paused";
     pausable = may;
-    if (state == RUNNING) set_timer();
+    pause_limit = limit;
+    set_timer();
     enforce();
     return "ok";
+}
+
+static const char *allow_limited_pause(char *text) {
+    int64_t ms, epoch;
+    const char *ms_text = strsep(&text, " "), *epoch_text = strsep(&text, " ");
+    if (!text || !parse_time(ms_text, &ms) || !parse_time(epoch_text, &epoch) || !set_epoch_file(text, epoch))
+        return "error: expected MS EPOCH FILE";
+    return may_be_paused(true, (ms < INT32_MAX ? ms : INT32_MAX) * 1000000); // capped to prevent an overflow
 }
 
 static const char *add_domain(const char *text) {
@@ -387,8 +415,9 @@ static const char *obey(char *line) {
     if (!strcmp(line, "extend")) return move_deadline(argument, false);
     if (!strcmp(line, "wake")) return wake(argument);
     if (!strcmp(line, "pause")) return pause_now();
-    if (!strcmp(line, "pausable")) return may_be_paused(true);
-    if (!strcmp(line, "killable")) return may_be_paused(false);
+    if (!strcmp(line, "pausable")) return may_be_paused(true, 0);
+    if (!strcmp(line, "pausable-for")) return allow_limited_pause(argument);
+    if (!strcmp(line, "killable")) return may_be_paused(false, 0);
     if (!strcmp(line, "hurry")) return let_messages_not_wait();
     if (!strcmp(line, "arm")) return move_deadline(argument, true);
     if (!strcmp(line, "domain")) return add_domain(argument);
@@ -454,7 +483,7 @@ static void guard(int door, int signals) {
     for (;;) {
         enforce();
         if (collect()) return;
-        struct pollfd p[5 + CLIENTS] = {{door, POLLIN, 0}, {signals, POLLIN, 0}, {state == RUNNING || (state == PAUSED && !still) ? timer : -1, POLLIN, 0},
+        struct pollfd p[5 + CLIENTS] = {{door, POLLIN, 0}, {signals, POLLIN, 0}, {state == RUNNING || state == PAUSED ? timer : -1, POLLIN, 0},
                                         {greets ? lifeline : -1, POLLIN, 0}};
         for (int i = 0; i < CLIENTS; i++) p[4 + i] = (struct pollfd){clients[i].fd, POLLIN, 0};
         p[4 + CLIENTS] = (struct pollfd){held, POLLIN, 0};

@@ -163,6 +163,37 @@ whoever_lets_it_go_on_is_overruled() {
   check "the third time it is killed" soon recorded expired
 }
 
+a_limited_pause_ends() {
+  hold 60000 sleep 600
+  check "the arguments are required" says "error: expected MS EPOCH FILE" pausable-for
+  check "the file is required" says "error: expected MS EPOCH FILE" pausable-for 300 1
+  check "the limit is accepted" says ok pausable-for 300 1 "$lab/missing"
+  due_in 200
+  check "the child is killed" soon recorded expired
+  check "not before the limit" test "$(value ended)" -ge $((due + 150 * 1000000))
+}
+
+a_newer_epoch_ends_a_pause() {
+  local file="$lab/epoch file" content
+  reader_runs() { pgrep --parent "$(value leash)" belay-epoch >"$lab/answer"; }
+  hold 600000 sleep 600
+  check "the limit is accepted" says ok pausable-for 600000 9 "$file"
+  check "it pauses" says ok pause
+  check "the file is watched" soon reader_runs
+  for content in 8 0009 10x '' 99999999999999999999; do
+    echo "$content" >"$file"
+    sleep 0.1
+    check "'$content' is not a newer epoch" paused
+  done
+  check "it wakes" says ok wake "$(from_now 600000)"
+  check "the reader exits" soon not reader_runs
+  echo 0010 >"$file"
+  sleep 0.1
+  check "a running child is spared" child_lives
+  check "it pauses again" says ok pause
+  check "the newer epoch kills it" soon recorded expired
+}
+
 a_paused_one_dies_with_its_leash() {
   hold 60000 sleep 60
   check "it may be paused" says ok pausable
@@ -402,7 +433,7 @@ a_foreign_process_can_be_held() {
 
 for promise in a_foreign_process_can_be_held a_confined_child_obeys_too confinement_allows_only_what_is_granted \
   its_messages_do_not_wait the_deadline_kills what_may_be_paused_is_paused whoever_lets_it_go_on_is_overruled \
-  a_starved_one_is_paused_and_not_killed \
+  a_starved_one_is_paused_and_not_killed a_limited_pause_ends a_newer_epoch_ends_a_pause \
   a_paused_one_dies_with_its_leash it_can_be_paused_long_before_its_deadline what_may_not_be_paused_any_more_is_killed extending_keeps_alive \
   extending_too_late_is_refused losing_the_leash_kills commands_end_it the_end_is_recorded disarmed_it_waits status_is_told starting_badly_is_reported \
   the_group_goes_along nothing_is_inherited the_lifeline_is_refused_when_nothing_is_left; do

@@ -100,8 +100,7 @@ public interface Replicas {
 
     /**
      * Pauses the guests and blocks their network output until the next {@link #extendDeadline}. A
-     * guest with a shared disk only has its output blocked, because its watchdog would kill it
-     * rather than pause it.
+     * guest that cannot pause, such as a Xen guest, only has its output blocked.
      *
      * <p>Call this thread-safe method when earlier lease grants can no longer be trusted.
      */

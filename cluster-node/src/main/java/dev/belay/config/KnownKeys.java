@@ -98,6 +98,7 @@ final class KnownKeys {
                 "lease.renew-interval",
                 "lease.kill-budget",
                 "lease.margin");
+        register(DurationSetting.withMinUnitlessMillis(1000), "lease.shared-disk-pause");
         register(
                 DurationSetting.withMinUnitlessMillis(10),
                 "membership.confirm-silent",

@@ -248,6 +248,7 @@ public final class NodeSettings {
                 HostAddress.withoutBrackets(self().address()),
                 livenessPorts().watchdogs(),
                 duration("lease.kill-budget"),
+                duration("lease.shared-disk-pause"),
                 QemuSettings.DEFAULT_TIMEOUT,
                 PairSettings.of(
                         duration("lockstep.checkpoint-delay"),

@@ -95,6 +95,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             // that a VM is running here.
                             0,
                             nodeSettings.killBudget(),
+                            nodeSettings.sharedDiskPause(),
                             nodeSettings.timeout(),
                             PairSettings.SELF_TEST,
                             nodeSettings.confinement());

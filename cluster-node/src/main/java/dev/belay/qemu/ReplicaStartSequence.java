@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
@@ -66,6 +67,12 @@ final class ReplicaStartSequence {
      * another program is really using the disk.
      */
     private static final Duration DISK_LOCK_TIMEOUT = Duration.ofSeconds(30);
+
+    /**
+     * Applies to a VM that is not known to have run. An earlier start may have succeeded without
+     * being reported, and its watchdogs need a moment to release the lock.
+     */
+    private static final Duration FIRST_START_LOCK_TIMEOUT = Duration.ofSeconds(3);
 
     private final QemuSettings settings;
     private final QemuInstallation installation;
@@ -193,13 +200,13 @@ final class ReplicaStartSequence {
         Await.runConcurrently(
                 () -> {
                     if (!spec.disks().isEmpty()) {
+                        EpochFiles.write(spec, replica.files());
                         startStorage(
                                 replicaId,
                                 spec,
                                 prepareDisksNowOrDefer(history),
                                 allDiskIndexes(spec),
-                                history.hasVmRun()
-                                        && !DiskFiles.writableSharedDiskIndexes(spec).isEmpty());
+                                diskLockTimeout(history));
                         new StorageDaemon(settings, replica.storageQmp())
                                 .handOverFastPathDisks(replicaId, spec, allDiskIndexes(spec));
                     }
@@ -231,7 +238,7 @@ final class ReplicaStartSequence {
         if (!replica.markRunning()) {
             throw processes.earlyExitError("QEMU", Role.QEMU);
         }
-        replica.watchdogs().enablePausing();
+        replica.watchdogs().enablePausing(settings.sharedDiskPause());
         log.info("{} is running", replicaId);
     }
 
@@ -251,6 +258,13 @@ final class ReplicaStartSequence {
         return (_, _) -> {};
     }
 
+    private Duration diskLockTimeout(DiskHistory history) {
+        if (DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty()) {
+            return Duration.ZERO;
+        }
+        return history.hasVmRun() ? DISK_LOCK_TIMEOUT : FIRST_START_LOCK_TIMEOUT;
+    }
+
     private void startOnXen(DiskHistory history) throws IOException {
         var spec = replica.spec();
         // On Xen, the storage daemon needs root privileges to mount its exports.
@@ -261,7 +275,7 @@ final class ReplicaStartSequence {
                 spec,
                 prepareDisksNowOrDefer(history),
                 allDiskIndexes(spec),
-                history.hasVmRun());
+                diskLockTimeout(history));
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
         packetFilter.uninstall(replica.taps());
@@ -484,20 +498,20 @@ final class ReplicaStartSequence {
             DiskPreparer preparer,
             List<Integer> exportedDiskIndexes)
             throws IOException {
-        startStorage(replicaId, spec, preparer, exportedDiskIndexes, false);
+        startStorage(replicaId, spec, preparer, exportedDiskIndexes, Duration.ZERO);
     }
 
     /**
      * Starts the storage daemon and exports the given disks.
      *
-     * @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock
+     * @param lockTimeout how long to wait for the VM's previous server to release its disk locks
      */
     private void startStorage(
             ReplicaId replicaId,
             VmSpec spec,
             DiskPreparer preparer,
             List<Integer> exportedDiskIndexes,
-            boolean mayBeLocked)
+            Duration lockTimeout)
             throws IOException {
         var files = replica.files();
         var qmp = new AtomicReference<QmpClient>();
@@ -520,13 +534,13 @@ final class ReplicaStartSequence {
         throwIfAborted.run();
         var storage = new StorageDaemon(settings, qmp.get());
         var port =
-                mayBeLocked
+                lockTimeout.isPositive()
                         ? storage.listenAndExportWhenUnlocked(
                                 replicaId,
                                 spec,
                                 diskFiles,
                                 exportedDiskIndexes,
-                                DISK_LOCK_TIMEOUT,
+                                lockTimeout,
                                 throwIfAborted)
                         : storage.listenAndExport(replicaId, spec, diskFiles, exportedDiskIndexes);
         replica.saveManifest(replica.manifest().withNbdPort(port));

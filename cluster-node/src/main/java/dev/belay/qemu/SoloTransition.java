@@ -79,7 +79,7 @@ final class SoloTransition {
                 && member.state().secondaryAddress().purpose() == PairPurpose.MIGRATION) {
             timings = migrationTarget(member).resumeGuest(() -> unblockNetworkOutput(replica));
             replica.setAwaitingMigration(false);
-            replica.watchdogs().enablePausing();
+            replica.watchdogs().enablePausing(settings.sharedDiskPause());
         } else if (member.state().isSecondary()) {
             timings = member.takeover().finish(() -> unblockNetworkOutput(replica));
         } else {

@@ -70,20 +70,23 @@ public final class RestartRules {
     }
 
     /**
-     * Refuses a restart while the node runs VMs with shared disks. If the server's lease expires
-     * during the restart, those VMs are killed instead of paused (safety rule 9).
+     * Refuses a restart while the node runs VMs that would be killed if the lease expired (safety
+     * rule 9). These are Xen guests, and VMs with shared disks that Belay 0.3.0 or older started.
+     *
+     * @param pausableVms the VMs whose watchdogs are known to pause them
      */
-    public static Optional<Refusal> checkNoSharedDisks(List<Vm> vms, String self) {
+    public static Optional<Refusal> checkVmsCanPause(List<Vm> vms, String self, Set<String> pausableVms) {
         var vmsAtRisk =
                 vms.stream()
                         .filter(vm -> vm.primary().equals(self) && vm.hasSharedDisk())
                         .map(Vm::name)
+                        .filter(name -> !pausableVms.contains(name))
                         .toList();
         return refuseIf(
                 !vmsAtRisk.isEmpty(),
-                "Nothing was changed: %s is running VMs with shared disks (%s), which reboot if the node takes more than a few seconds to start."
+                "Nothing was changed: %s is running VMs with shared disks (%s) that cannot pause, because they run on Xen or were started by Belay 0.3.0 or older. They reboot if the node takes more than a few seconds to start."
                         .formatted(self, String.join(", ", vmsAtRisk)),
-                "Live-migrate them first: belay server maintenance %s. To accept the risk, use --anyway."
+                "Move them first: belay server maintenance %s. To accept the risk, use --anyway."
                         .formatted(self));
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.cli.update;
 
+import java.util.Set;
 import dev.belay.installed.RequiredClusterVersion;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,6 +18,9 @@ interface NodeService {
 
     /** Returns the configured settings that the release in the given directory would reject. */
     List<String> settingsUnsupportedBy(Path releaseDir) throws IOException;
+
+    /** Returns the names of the local VMs that are known to pause when the lease expires. */
+    Set<String> pausableVms();
 
     /** Restarts the node, and blocks until the new process has been launched. */
     void restart() throws IOException, InterruptedException;

@@ -1,5 +1,9 @@
 package dev.belay.cli.update;
 
+import java.util.Set;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import java.util.stream.Collectors;
+import java.io.UncheckedIOException;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.typesafe.config.ConfigException;
@@ -64,14 +68,30 @@ final class SystemdNodeService implements NodeService {
     @Override
     public RequiredClusterVersion requiredClusterVersion() throws IOException {
         try {
-            var defaults = ConfigFactory.parseResources("belay-defaults.conf");
-            var config = ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve();
-            return RequiredClusterVersion.read(Path.of(config.getString("belay.node.data-dir")));
+            return RequiredClusterVersion.read(configuredPath("belay.node.data-dir"));
         } catch (ConfigException _) {
             // An invalid configuration prevents every Belay version from starting, so it is no
             // reason to reject a particular version.
             return RequiredClusterVersion.NONE;
         }
+    }
+
+    @Override
+    public Set<String> pausableVms() {
+        try {
+            return ReplicaFiles.listAll(configuredPath("belay.node.run-dir")).stream()
+                    .filter(files -> Files.exists(files.pausableMarker()))
+                    .map(files -> files.vm().value())
+                    .collect(Collectors.toSet());
+        } catch (ConfigException | UncheckedIOException _) {
+            return Set.of();
+        }
+    }
+
+    private static Path configuredPath(String key) {
+        var defaults = ConfigFactory.parseResources("belay-defaults.conf");
+        return Path.of(
+                ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve().getString(key));
     }
 
     @Override

@@ -61,7 +61,7 @@ public final class UpdateCommand implements Callable<Integer> {
     @Option(
             names = "--anyway",
             description =
-                    "Update even if VMs with shared disks are running here. They reboot if the node is slow to start")
+                    "Update even if VMs that cannot pause, such as Xen guests, are running here. They reboot if the node is slow to start")
     private boolean force;
 
     private static final class Mode {
@@ -115,7 +115,7 @@ public final class UpdateCommand implements Callable<Integer> {
             session.err().println("%s is already running %s.".formatted(node, releaseOfThisCli()));
         } else {
             new UpdateGuard(session).requireSafeToRestart(node);
-            requireNoSharedDiskVms(Optional.of(session.client().get("/vms")), node);
+            requireVmsCanPause(Optional.of(session.client().get("/vms")), node);
             newest.ifPresent(version -> installedVersions.orElseThrow().setCurrent(version));
             restart(session, node, releaseOfThisCli());
         }
@@ -171,18 +171,18 @@ public final class UpdateCommand implements Callable<Integer> {
         session.client()
                 .tryGet("/servers")
                 .ifPresent(nodes -> UpdateGuard.checkQuorum(nodes.body(), node));
-        requireNoSharedDiskVms(session.client().tryGet("/vms"), node);
+        requireVmsCanPause(session.client().tryGet("/vms"), node);
         installedVersions.orElseThrow().setCurrent(previous);
         restart(session, node, withoutPreReleaseSuffix(previous.name()));
     }
 
     /**
-     * Throws if a VM with a shared disk runs on the node, unless {@code --anyway} is given. The
+     * Throws if a VM that cannot pause runs on the node, unless {@code --anyway} is given. The
      * check is skipped if the node did not respond, so that a rollback remains possible.
      */
-    private void requireNoSharedDiskVms(Optional<Response> vmsResponse, String node) {
+    private void requireVmsCanPause(Optional<Response> vmsResponse, String node) {
         if (!force) {
-            vmsResponse.ifPresent(response -> UpdateGuard.checkSharedDisks(response.body(), node));
+            vmsResponse.ifPresent(response -> UpdateGuard.checkVmsCanPause(response.body(), node, nodeService.pausableVms()));
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.cli.update;
 
+import java.util.Set;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
@@ -49,8 +50,8 @@ record UpdateGuard(Session session) {
         throwIfRefused(RestartRules.checkQuorum(toNodes(nodes), nodeName));
     }
 
-    static void checkSharedDisks(JsonNode vms, String nodeName) {
-        throwIfRefused(RestartRules.checkNoSharedDisks(toVms(vms), nodeName));
+    static void checkVmsCanPause(JsonNode vms, String nodeName, Set<String> pausableVms) {
+        throwIfRefused(RestartRules.checkVmsCanPause(toVms(vms), nodeName, pausableVms));
     }
 
     static Optional<String> singleVoterWarning(JsonNode nodes, String nodeName) {

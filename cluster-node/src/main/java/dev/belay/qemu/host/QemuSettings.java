@@ -26,6 +26,7 @@ import java.time.Duration;
  *     other nodes use it to check whether a VM's process is still running.
  * @param killBudget the time allowed for pausing or killing a process. A watchdog acts this long
  *     before the lease expires.
+ * @param sharedDiskPause how long a VM with a shared disk may stay paused before it is killed
  * @param timeout how long to wait for any single program while starting a VM
  */
 @RecordBuilder
@@ -43,6 +44,7 @@ public record QemuSettings(
         String nbdAddress,
         int livenessPort,
         Duration killBudget,
+        Duration sharedDiskPause,
         Duration timeout,
         PairSettings pairs,
         ConfinementSettings confinement) {

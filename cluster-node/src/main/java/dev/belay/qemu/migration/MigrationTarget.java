@@ -1,5 +1,6 @@
 package dev.belay.qemu.migration;
 
+import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
@@ -122,6 +123,7 @@ public final class MigrationTarget {
                                 !blockNodeNames.contains(
                                         QemuCommand.localCopyNodeName(diskIndex, epoch)))
                         .toList();
+        EpochFiles.write(spec, replica.files());
         storage.exportWhenUnlocked(
                 replica.replicaId(),
                 spec,

@@ -65,6 +65,7 @@ public final class PairMember {
     private final CheckpointTracker checkpoints;
     private final CheckpointTuner checkpointTuner;
     private final Takeover takeover;
+    private final Duration sharedDiskPause;
     private final PairMonitor monitor;
     private final PairVouching vouching;
     private final PeerLossHandler peerLossHandler;
@@ -92,6 +93,7 @@ public final class PairMember {
         this.replica = replica;
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.diskCopies = diskCopies;
+        this.sharedDiskPause = settings.sharedDiskPause();
         this.packetFilter = packetFilter;
         this.listener = listener;
         this.state = state;
@@ -169,7 +171,7 @@ public final class PairMember {
         try {
             runUnlessLeavingPair(() -> {
                 markDisksSynced();
-                replica.watchdogs().enablePausing();
+                replica.watchdogs().enablePausing(sharedDiskPause);
                 syncCompleted.complete(null);
             });
         } catch (IOException e) {
@@ -420,7 +422,7 @@ public final class PairMember {
         runUnlessLeavingPair(() -> {
             markDisksSynced();
             transitionTo(PairState.Stage.FOLLOWING);
-            replica.watchdogs().enablePausing();
+            replica.watchdogs().enablePausing(sharedDiskPause);
             syncCompleted.complete(null);
         });
     }

@@ -1,5 +1,9 @@
 package dev.belay.qemu.replica;
 
+import java.util.function.Predicate;
+import java.time.Duration;
+import java.nio.file.Files;
+import java.io.IOException;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
@@ -40,6 +44,9 @@ public final class ReplicaWatchdogs {
      * pending.
      */
     private volatile long resumeRequestedAt;
+
+    /** The deadline of the latest attempt to resume, or 0 once its success has been logged. */
+    private volatile long unconfirmedResumeDeadline;
 
     /** The System.nanoTime of the last lease grant, or 0 if there was none. */
     private volatile long lastGrantAt;
@@ -105,15 +112,28 @@ public final class ReplicaWatchdogs {
 
     /**
      * Makes the watchdogs pause the replica at lease expiry instead of killing it, so that it can
-     * resume with the next lease. Has no effect with a writable shared disk, which a paused process
-     * would keep locked. This method blocks.
+     * resume with the next lease. This method blocks.
+     *
+     * @param sharedDiskPause the longest pause if the replica keeps a shared disk locked
      */
-    public void enablePausing() {
-        boolean holdsDiskLock = !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();
-        if (!holdsDiskLock && !activeWatchdogs().stream().allMatch(Watchdog::enablePausing)) {
+    public void enablePausing(Duration sharedDiskPause) {
+        boolean holdsDiskLock =
+                !replica.manifest().isMirror()
+                        && !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();
+        Predicate<Watchdog> enable =
+                holdsDiskLock
+                        ? watchdog -> watchdog.enableLimitedPausing(sharedDiskPause, replica.files())
+                        : Watchdog::enablePausing;
+        if (!activeWatchdogs().stream().allMatch(enable)) {
             log.warn(
                     "{} will be killed if its lease expires, because its watchdog cannot pause it",
                     replica.replicaId());
+            return;
+        }
+        try {
+            Files.writeString(replica.files().pausableMarker(), "");
+        } catch (IOException e) {
+            log.warn("{}: cannot record that it can pause: {}", replica.replicaId(), e.toString());
         }
     }
 
@@ -137,6 +157,9 @@ public final class ReplicaWatchdogs {
      * @param beforeResume called just before a paused replica is resumed
      */
     public void onLeaseGranted(long deadline, Runnable beforeResume) {
+        if (replica.hasTerminated()) {
+            return;
+        }
         long now = System.nanoTime();
         if (lastGrantAt != 0 && now - lastGrantAt > MAX_GRANT_GAP_NANOS) {
             // Restart the resume timeout. Since the previous grant, the replica may have resumed
@@ -175,15 +198,21 @@ public final class ReplicaWatchdogs {
             log.error("{} did not resume after being paused; killing it", replica.replicaId());
             replica.killMainProcess();
         }
+        unconfirmedResumeDeadline = deadline;
         activeWatchdogs().forEach(watchdog -> watchdog.wake(deadline));
     }
 
     private void completePendingResume() {
-        if (resumeRequestedAt != 0) {
+        resumeRequestedAt = 0;
+        long deadline = unconfirmedResumeDeadline;
+        // A watchdog that has killed its process accepts no deadline.
+        if (deadline != 0
+                && activeWatchdogs().stream()
+                        .allMatch(watchdog -> watchdog.hasAcceptedDeadline(deadline))) {
             log.info(
                     "{} resumed after being paused while its server had no lease",
                     replica.replicaId());
-            resumeRequestedAt = 0;
+            unconfirmedResumeDeadline = 0;
         }
     }
 

@@ -164,6 +164,16 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve(role.baseName + ".leash");
     }
 
+    /** Returns the link through which the watchdogs read the epoch file of a shared disk. */
+    public Path epochFileLink() {
+        return dir.resolve("epoch");
+    }
+
+    /** Returns the marker file that exists once all watchdogs have agreed to pause the replica. */
+    public Path pausableMarker() {
+        return dir.resolve("pausable");
+    }
+
     public Path watchdogStatus(Role role) {
         return dir.resolve(role.baseName + ".status");
     }

@@ -74,6 +74,7 @@ public final class Watchdog {
     private final AtomicBoolean sending = new AtomicBoolean();
 
     private volatile boolean pauseReported;
+    private volatile long acceptedDeadline;
 
     /** The deadline of a {@link #wake} call that has not been sent yet, or 0 for none. */
     private final AtomicLong pendingWakeDeadline = new AtomicLong();
@@ -98,8 +99,27 @@ public final class Watchdog {
      * @return whether the watchdog accepted the change
      */
     public boolean enablePausing() {
+        return isAccepted("pausable");
+    }
+
+    /**
+     * Works like {@link #enablePausing}, but the child is killed when a pause reaches the limit or
+     * the epoch file shows a newer epoch. A watchdog from Belay 0.3.0 refuses this.
+     */
+    public boolean enableLimitedPausing(Duration limit, ReplicaFiles files) {
+        return isAccepted(
+                "pausable-for %s %s %s"
+                        .formatted(limit.toMillis(), files.epoch().value(), files.epochFileLink()));
+    }
+
+    /** Returns true if the watchdog has accepted this deadline or a later one for a live child. */
+    public boolean hasAcceptedDeadline(long deadline) {
+        return acceptedDeadline >= deadline;
+    }
+
+    private boolean isAccepted(String command) {
         try {
-            return sendCommand("pausable").equals(OK_REPLY);
+            return sendCommand(command).equals(OK_REPLY);
         } catch (IOException e) {
             log.warn("Watchdog at {} is not responding: {}", socket, e.toString());
             return false;
@@ -326,10 +346,13 @@ public final class Watchdog {
             while (hasUnsentDeadline()) {
                 long deadline = desiredDeadline.get();
                 long wakeDeadline = pendingWakeDeadline.getAndSet(0);
-                onReply(
-                        sendCommand(
-                                wakeDeadline == 0 ? "extend " + deadline : "wake " + wakeDeadline));
-                sentDeadline.set(wakeDeadline == 0 ? deadline : wakeDeadline);
+                long sent = wakeDeadline == 0 ? deadline : wakeDeadline;
+                var reply = sendCommand((wakeDeadline == 0 ? "extend " : "wake ") + sent);
+                onReply(reply);
+                sentDeadline.set(sent);
+                if (reply.equals(OK_REPLY)) {
+                    acceptedDeadline = sent;
+                }
             }
             succeeded = true;
         } catch (IOException e) {
@@ -361,7 +384,7 @@ public final class Watchdog {
             CompletableFuture.delayedExecutor(REPLY_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .execute(() -> close(channel));
             channel.connect(UnixDomainSocketAddress.of(socket));
-            channel.write(ByteBuffer.wrap((command + "\n").getBytes(StandardCharsets.US_ASCII)));
+            channel.write(ByteBuffer.wrap((command + "\n").getBytes(StandardCharsets.UTF_8)));
             var reply = new QmpLineReader(channel).readLine();
             return reply == null ? "nothing" : reply;
         }

@@ -1,5 +1,6 @@
 package dev.belay.cli.update;
 
+import java.util.Set;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -101,7 +102,7 @@ class UpdateCommandTest {
     }
 
     @Test
-    void refusesUpdateWhileVmWithSharedDiskRunsOnNode() throws IOException {
+    void refusesUpdateOnlyWhileLocalVmCannotPause() throws IOException {
         var vms =
                 ApiClient.MAPPER.readTree(
                         """
@@ -110,10 +111,11 @@ class UpdateCommandTest {
                          {"name": "off", "primary": null, "disks": [{"kind": "SHARED"}]}]
                         """);
 
-        assertThatThrownBy(() -> UpdateGuard.checkSharedDisks(vms, "alpha"))
+        assertThatThrownBy(() -> UpdateGuard.checkVmsCanPause(vms, "alpha", Set.of()))
                 .isInstanceOf(CliException.class)
                 .hasMessageContainingAll("alpha", "shared disks", "(web)");
-        UpdateGuard.checkSharedDisks(vms, "bravo");
+        UpdateGuard.checkVmsCanPause(vms, "alpha", Set.of("web"));
+        UpdateGuard.checkVmsCanPause(vms, "bravo", Set.of());
     }
 
     @Test
@@ -215,6 +217,11 @@ class UpdateCommandTest {
     private int runUpdate(String... args) {
         var service =
                 new NodeService() {
+                    @Override
+                    public Set<String> pausableVms() {
+                        return Set.of();
+                    }
+
                     @Override
                     public boolean isRunningFrom(Path directory) {
                         return runningDirectory.filter(directory::endsWith).isPresent();

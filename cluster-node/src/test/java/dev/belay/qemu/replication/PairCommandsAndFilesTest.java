@@ -76,6 +76,7 @@ class PairCommandsAndFilesTest {
                 "10.0.0.2",
                 0,
                 Duration.ofMillis(250),
+                Duration.ofSeconds(90),
                 QemuSettings.DEFAULT_TIMEOUT,
                 PairSettings.DEFAULT,
                 ConfinementSettings.DEFAULT);

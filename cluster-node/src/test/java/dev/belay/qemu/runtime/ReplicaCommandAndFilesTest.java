@@ -70,7 +70,8 @@ class ReplicaCommandAndFilesTest {
                     "127.0.0.1",
                     0,
                     Duration.ofMillis(250),
-                    QemuSettings.DEFAULT_TIMEOUT,
+                    Duration.ofSeconds(90),
+                QemuSettings.DEFAULT_TIMEOUT,
                     PairSettings.DEFAULT,
                     ConfinementSettings.DEFAULT);
 
