@@ -160,6 +160,9 @@ class ExplorerTest {
                         // Without the watchdog, the packet filter still blocks the guest's output
                         // when the lease expires.
                         Rule.WATCHDOG,
+                        // Either of these two makes a paused VM release its shared disk.
+                        Rule.WATCHDOG_LIMITS_PAUSE,
+                        Rule.EPOCH_FILE,
                         // No watchdog outlives its server's incarnation (generation number),
                         // because the server terminates all its VMs before it gets a new
                         // incarnation.

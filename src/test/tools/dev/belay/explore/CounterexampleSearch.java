@@ -21,6 +21,9 @@ final class CounterexampleSearch {
      */
     record Counterexample(long seed, long totalStepCount, String violation, Trace trace) {}
 
+    private static final Set<Rule> SHARED_DISK_RULES =
+            Set.of(Rule.DISK_LOCK, Rule.WATCHDOG_LIMITS_PAUSE, Rule.EPOCH_FILE);
+
     private CounterexampleSearch() {}
 
     static WorldConfig mirroredConfig(Set<Rule> disabledRules) {
@@ -46,7 +49,7 @@ final class CounterexampleSearch {
                     .withFenceAgentsAndSharedDisks(false, false);
         }
         return WorldConfig.of(2, 1, level, disabledRules)
-                .withFenceAgentsAndSharedDisks(true, disabledRules.contains(Rule.DISK_LOCK))
+                .withFenceAgentsAndSharedDisks(true, disabledRules.stream().anyMatch(SHARED_DISK_RULES::contains))
                 .withOperatorChanges(disabledRules.contains(Rule.USE_FENCED_SERVER_LEASE_DURATION));
     }
 

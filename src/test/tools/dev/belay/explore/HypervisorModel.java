@@ -25,17 +25,21 @@ final class HypervisorModel {
     /** The replicas that exited while the node process was down. */
     final Set<ReplicaId> unreportedExits;
 
+    final SharedDiskPauseModel sharedDiskPause;
+
     private final ServerModel server;
 
     HypervisorModel(ServerModel server) {
         this.server = server;
         qemus = new ArrayList<>();
+        sharedDiskPause = new SharedDiskPauseModel(server);
         unreportedExits = new HashSet<>();
     }
 
     HypervisorModel(ServerModel server, HypervisorModel other) {
         this.server = server;
         qemus = new ArrayList<>(other.qemus);
+        sharedDiskPause = new SharedDiskPauseModel(server, other.sharedDiskPause);
         unreportedExits = new HashSet<>(other.unreportedExits);
     }
 
@@ -117,7 +121,7 @@ final class HypervisorModel {
                     && !qemu.paused()
                     && server.clock(world) >= qemu.deadline()
                     && !ignoresLease(qemu)) {
-                if (qemu.pausesAtDeadline() && !server.config.hasSharedDisks()) {
+                if (qemu.pausesAtDeadline()) {
                     update(qemu.withPaused(true));
                     world.trace(() -> server.name() + ": " + qemu.replicaId() + " is paused");
                 } else {
@@ -125,6 +129,7 @@ final class HypervisorModel {
                 }
             }
         }
+        sharedDiskPause.endDuePauses(world);
     }
 
     void kill(World world, QemuModel qemu, VmInput.Cause cause) {
@@ -270,6 +275,7 @@ final class HypervisorModel {
             reportStartFailure(world, replicaId, "a replica with a newer epoch exists", false);
         } else {
             killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
+            SharedDiskPauseModel.writeEpochFile(world, replicaId);
             if (world.isDiskLockedElsewhere(server, replicaId.vm())) {
                 reportStartFailure(world, replicaId, "its disk is locked", true);
                 return;
@@ -327,6 +333,6 @@ final class HypervisorModel {
         for (var qemu : qemus) {
             relativeQemus.add(qemu.relativeTo(clock));
         }
-        return List.of(relativeQemus, Set.copyOf(unreportedExits));
+        return List.of(relativeQemus, Set.copyOf(unreportedExits), sharedDiskPause.stateKey(clock));
     }
 }

@@ -236,6 +236,9 @@ final class PairModel {
                                 replicaId, "the disks are already synced", true, true));
                 return;
             }
+            if (!world.config.isEnabled(Rule.EPOCH_FILE_AFTER_COMMIT)) {
+                SharedDiskPauseModel.writeEpochFile(world, replicaId);
+            }
             var role = PendingWork.initialTargetRole(work.purpose(), work.primary());
             qemus.add(QemuModel.awaitingSync(replicaId, outcome == 2, leaseExpiry, role));
             report(
@@ -529,12 +532,17 @@ final class PairModel {
                 || leaseExpiry <= localServer.clock(world)
                 || qemu.role().hasNoGuest()
                 || (qemu.role() instanceof QemuRole.MigrationReceived
-                        && world.isDiskLockedElsewhere(localServer, replicaId.vm()))) {
+                        && !tryLockSharedDisk(replicaId))) {
             localServer.pendingWork.remove(work);
             report(new ReplicaInput.GoSoloFailed(replicaId, work.loser(), "simulated failure"));
             return;
         }
         advanceGoSolo(work, qemu.extendedByLeaseGrant(leaseExpiry));
+    }
+
+    private boolean tryLockSharedDisk(ReplicaId replicaId) {
+        SharedDiskPauseModel.writeEpochFile(world, replicaId);
+        return !world.isDiskLockedElsewhere(localServer, replicaId.vm());
     }
 
     private int leaseExpiryForSolo(ReplicaId replicaId) {

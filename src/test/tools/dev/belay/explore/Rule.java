@@ -79,6 +79,12 @@ public enum Rule {
     FINISH_CLEANUP_BEFORE_REPORT("CLEAN_BEFORE_SUCCESSION", "1"),
     /** A shared disk is written without its lock. */
     DISK_LOCK("DISK_LOCK", "21"),
+    /** Only the node process ends the pause of a replica that keeps a shared disk locked. */
+    WATCHDOG_LIMITS_PAUSE("PAUSE_LIMIT", "9"),
+    /** The epoch file beside a shared disk cannot be read. */
+    EPOCH_FILE("EPOCH_FILE", "21"),
+    /** A migration target writes the epoch file before the migration is committed. */
+    EPOCH_FILE_AFTER_COMMIT("EPOCH_FILE_AFTER_COMMIT", "21"),
     /**
      * The fence agent may falsely report a server as off. This rule is an assumption, which Belay
      * cannot enforce.
