@@ -23,7 +23,22 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         /**
          * Linux pressure stall information: how long all tasks were blocked on memory or disk I/O.
          */
-        PRESSURE
+        PRESSURE,
+        /** How quickly the {@link #DISK} completes writes. */
+        DISK_SPEED,
+        /** Packet loss on the cluster network, toward the server that the component names. */
+        LINK_LOSS,
+        /** The round-trip time to the server that the component names. */
+        LINK_DELAY;
+
+        public boolean describesLink() {
+            return this == LINK_LOSS || this == LINK_DELAY;
+        }
+
+        /** Returns whether this kind only affects the choice of mirrors and secondaries. */
+        public boolean describesSpeed() {
+            return this == DISK_SPEED || describesLink();
+        }
     }
 
     /** Ordered from best to worst. A component that cannot be observed is {@code UNKNOWN}. */

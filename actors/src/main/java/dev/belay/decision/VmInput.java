@@ -180,6 +180,12 @@ public sealed interface VmInput {
     /** A notification about a VM that runs on two servers or is syncing to a second server. */
     sealed interface PairNotification extends VmInput {}
 
+    /**
+     * The guest keeps waiting for writes or checkpoints, although its local disk is fast. This is
+     * reported for as long as it lasts.
+     */
+    record GuestDelayed(ReplicaId primary, ReplicaId peer) implements PairNotification {}
+
     /** The secondary is waiting for the primary to connect. */
     record SecondaryReady(ReplicaId secondary, @WireName("at") PairAddress address)
             implements PairNotification {}

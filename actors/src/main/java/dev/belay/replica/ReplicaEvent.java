@@ -20,6 +20,9 @@ public sealed interface ReplicaEvent {
      */
     record PoweredOff(ReplicaId replicaId) implements ReplicaEvent {}
 
+    /** A primary's guest keeps waiting for its writes or for checkpoints. */
+    record GuestDelayed(ReplicaId replicaId, ReplicaId peer) implements ReplicaEvent {}
+
     /** A disk failed, and QEMU paused the guest instead of passing the error to it. */
     record DiskFailed(ReplicaId replicaId, String disk, String reason) implements ReplicaEvent {}
 

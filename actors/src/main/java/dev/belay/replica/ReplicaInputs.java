@@ -55,6 +55,9 @@ public final class ReplicaInputs {
             case ReplicaEvent.PeerLost(var replicaId, var peer, var reason) ->
                     new ReplicaInput.ProblemDetected(
                             replicaId, new VmInput.PeerLost(replicaId, peer, reason));
+            case ReplicaEvent.GuestDelayed(var replicaId, var peer) ->
+                    new ReplicaInput.ProblemDetected(
+                            replicaId, new VmInput.GuestDelayed(replicaId, peer));
             case ReplicaEvent.Hung(var replicaId, var reason) ->
                     new ReplicaInput.ProblemDetected(
                             replicaId, new VmInput.ReplicaHung(replicaId, reason));

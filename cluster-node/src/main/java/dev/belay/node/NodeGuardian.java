@@ -269,6 +269,11 @@ final class NodeGuardian {
             ServerServices services) {
         var sharding = ClusterSharding.get(context.getSystem());
         var self = settings.self();
+        var slowPeers =
+                new SlowPeerDetection(
+                        settings,
+                        wiring::view,
+                        JournalExtension.get(context.getSystem()).journal()::clusterVersion);
         var serverNode =
                 context.spawn(
                         ServerNode.create(
@@ -304,9 +309,12 @@ final class NodeGuardian {
                                                                 new ServerEntity.DeliverInput(
                                                                         new ServerInput.SignedOff(
                                                                                 incarnation))),
-                                        (vm, input) ->
+                                        (vm, input) -> {
+ if (slowPeers.shouldForward(input)) {
                                                 entityRef(sharding, VmEntity.KEY, vm.value())
-                                                        .tell(new VmEntity.DeliverInput(input)),
+                                                        .tell(new VmEntity.DeliverInput(input));
+}
+},
                                         onPeerLost ->
                                                 PairHeartbeats.create(
                                                         settings.lockstepHeartbeatTimeout(),
@@ -316,7 +324,7 @@ final class NodeGuardian {
                                                         onPeerLost),
                                         ServerHealth.create(
                                                 new ServerHealth.Dependencies(
-                                                        Sensors.of(settings, services.uplinks()),
+                                                        Sensors.of(settings, services.uplinks(), slowPeers),
                                                         settings.duration("calm.cool-down"),
                                                         wiring::failoverCandidates,
                                                         services.hypervisor().inspector()

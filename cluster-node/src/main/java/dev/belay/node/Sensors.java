@@ -23,10 +23,12 @@ final class Sensors {
 
     private Sensors() {}
 
-    static List<Sensor> of(NodeSettings settings, Uplinks uplinks) {
+    static List<Sensor> of(NodeSettings settings, Uplinks uplinks, SlowPeerDetection slowPeers) {
         return List.of(
                 new UplinkSensor(uplinks),
                 new DiskSensor(settings.disksDir()),
+                slowPeers.diskSensor(),
+                slowPeers.linkSensor(),
                 new MemorySensor(FILE_SYSTEM_ROOT),
                 new TemperatureSensor(FILE_SYSTEM_ROOT),
                 new DriveSensor(command -> Tool.run(SMART_TIMEOUT, command).output()),

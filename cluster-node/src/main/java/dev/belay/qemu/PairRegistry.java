@@ -184,6 +184,12 @@ final class PairRegistry {
         member.forceCheckpoint();
     }
 
+    /** Returns whether a fully synced guest is waiting for writes or checkpoints. Thread-safe. */
+    boolean isAnyPairOverBudget() {
+        return members.values().stream()
+                .anyMatch(member -> member.state().hasCompletedSync() && member.isOverBudget());
+    }
+
     /** Returns the lockstep statistics of each primary on this server. Thread-safe. */
     List<LockstepStatistics> statistics() {
         return members.values().stream().flatMap(member -> member.statistics().stream()).toList();

@@ -50,6 +50,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 removed MEMBER_UID            (same reply as for "look")
  *  belay/1 renew ID SERVER INCARNATION   belay/1 lease ID VERDICT (see LeaseAuthority)
  *  belay/1 time                          belay/1 time FIELD … (see TimeReply)
+ *  belay/1 echo TEXT                     (echoes the request)
  *  belay/1 endpoint                      belay/1 endpoint OPEN | GUARDED (API requires a token)
  *  belay/1 leaving                       belay/1 leaving YES (machine is shutting down) | NO
  *  belay/1 report                        belay/1 report FIELD … (see NodeReport)
@@ -171,6 +172,7 @@ public final class LivenessPort implements AutoCloseable {
         this.serverSocket = serverSocket;
         this.statusSupplier = statusSupplier;
         register(PROTOCOL + " look", _ -> statusSupplier.get().toLine());
+        register(LinkExerciser.REQUEST, line -> line);
         register(PROTOCOL + " renew ", line -> onRenewRequest(line.split(" ")));
         register(
                 TIME_REQUEST,

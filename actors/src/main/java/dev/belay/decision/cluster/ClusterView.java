@@ -272,7 +272,7 @@ public record ClusterView(
                 case UPLINK ->
                         vm.nics().stream().anyMatch(nic -> nic.bridge().equals(component.name()));
                 case MEMORY, TEMPERATURE, DRIVE -> true;
-                case PRESSURE -> false;
+                case PRESSURE, DISK_SPEED, LINK_LOSS, LINK_DELAY -> false;
             };
         }
 

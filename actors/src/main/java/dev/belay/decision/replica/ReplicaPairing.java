@@ -329,8 +329,8 @@ public final class ReplicaPairing {
      */
     static Transition<ReplicaState, ReplicaCommand> onProblem(
             ReplicaState state, Running running, VmInput report) {
-        if (report instanceof VmInput.DiskStalled) {
-            // Do not store this problem, because the disk may respond again before the entity's
+        if (report instanceof VmInput.DiskStalled || report instanceof VmInput.GuestDelayed) {
+            // Do not store this problem, because it may be over before the entity's
             // next query.
             return Transition.of(state, new NotifyEntity(report));
         }

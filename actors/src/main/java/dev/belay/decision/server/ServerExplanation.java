@@ -39,6 +39,8 @@ public final class ServerExplanation {
             case TEMPERATURE -> component.name() + " is overheating";
             case DRIVE -> "drive " + component.name() + suffix;
             case PRESSURE -> component.name() + " pressure is too high";
+            case DISK_SPEED -> "the disk holding " + component.name() + " is slow";
+            case LINK_LOSS, LINK_DELAY -> "the link to " + component.name() + " is slow";
         };
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.decision.server;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -160,9 +161,26 @@ public final class ServerStateMachine {
         if (!report.incarnation().equals(state.server().incarnation())) {
             return ignored("not about the current incarnation " + state.server().incarnation());
         }
-        return report.components().equals(state.components())
+        var components =
+                report.components().stream()
+                        .flatMap(reading -> componentToStore(state, reading).stream())
+                        .toList();
+        return components.equals(state.components())
                 ? ignored("already known")
-                : accepted(new ServerEvent.ComponentsChanged(at, report.components()));
+                : accepted(new ServerEvent.ComponentsChanged(at, components));
+    }
+
+    /**
+     * Stores a speed only while it is too low. A slow disk or link stays slow until it is measured
+     * again, even if the node process restarts (safety rule 37).
+     */
+    private static Optional<Component> componentToStore(Live state, Component reading) {
+        if (!reading.kind().describesSpeed() || reading.isUnhealthy()) {
+            return Optional.of(reading);
+        }
+        return reading.health() == Component.Health.UNKNOWN
+                ? state.components().stream().filter(reading::isSameComponent).findFirst()
+                : Optional.empty();
     }
 
     static Decision<ServerEvent, ServerAction> onPrerequisitesReported(

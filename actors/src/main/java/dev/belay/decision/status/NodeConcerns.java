@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.vm.placement.PeerSlowness;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.Component;
@@ -24,6 +25,10 @@ import java.util.function.UnaryOperator;
  * as it would be after the fix.
  */
 final class NodeConcerns {
+    private static final String LINK_REMEDY = "Check the cable, the NIC and the switch.";
+    private static final String SLOW_PEER_NOTE =
+            "Until it recovers, VMs drop any mirror or secondary that it slows down.";
+
     private final ObservedNode node;
     private final List<RootCause> causes = new ArrayList<>();
 
@@ -34,7 +39,10 @@ final class NodeConcerns {
     static List<RootCause> findRootCauses(ObservedNode node, ClusterView view) {
         var concerns = new NodeConcerns(node);
         concerns.checkStatus(view);
-        node.unhealthyComponents().forEach(concerns::addComponentCause);
+        node.unhealthyComponents().stream()
+                .filter(component -> !component.kind().describesLink())
+                .forEach(concerns::addComponentCause);
+        view.server(node.name()).ifPresent(server -> concerns.checkLinks(server, view));
         concerns.checkOtherProblems();
         return concerns.causes;
     }
@@ -178,19 +186,39 @@ final class NodeConcerns {
                                 .filter(_ -> node.isServer() && node.status().isLost())));
     }
 
+    private void checkLinks(ServerView server, ClusterView view) {
+        for (var peer : view.servers()) {
+            var problem = PeerSlowness.linkProblem(server, peer);
+            // Report each pair of servers only once.
+            if (problem.isPresent() && server.name().value().compareTo(peer.name().value()) < 0) {
+                addCause(
+                        Kind.NETWORK,
+                        "%s/%s".formatted(server.name(), peer.name()),
+                        Urgency.SOON,
+                        "The link between %s and %s is slow".formatted(server.name(), peer.name()),
+                        ServerExplanation.asSentence(problem.get().reason()),
+                        LINK_REMEDY + " " + SLOW_PEER_NOTE);
+            }
+        }
+    }
+
     private void addComponentCause(Component component) {
         addCause(
                 Kind.COMPONENT,
                 "%s/%s/%s".formatted(node.name(), component.kind(), component.name()),
                 Urgency.SOON,
-                "Server %s has an unhealthy component".formatted(node.name()),
+                (component.kind() == Component.Kind.DISK_SPEED
+                                ? "Server %s has a slow disk"
+                                : "Server %s has an unhealthy component")
+                        .formatted(node.name()),
                 ServerExplanation.asSentence(ServerExplanation.unhealthyReason(component)),
                 switch (component.kind()) {
                     case DISK ->
                             "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
                     case DRIVE, MEMORY ->
                             "Replace the component. VMs migrate away automatically where possible.";
-                    case UPLINK -> "Check the cable, the NIC and the switch.";
+                    case DISK_SPEED -> "Check the disk and its controller. " + SLOW_PEER_NOTE;
+                    case UPLINK, LINK_LOSS, LINK_DELAY -> LINK_REMEDY;
                     case TEMPERATURE -> "Check the fans and the room temperature.";
                     case PRESSURE ->
                             "Migrate VMs to another server with belay vm move, or add capacity.";

@@ -164,7 +164,7 @@ public final class DiskStallDetector {
         overwrite(file);
     }
 
-    private static void overwrite(Path file) throws IOException {
+    static void overwrite(Path file) throws IOException {
         var block =
                 ByteBuffer.allocateDirect(2 * BLOCK_BYTES)
                         .alignedSlice(BLOCK_BYTES)

@@ -133,6 +133,12 @@ public final class CheckpointTracker {
                                 .orElse(0)));
     }
 
+    /** Returns the longest pause that ended after the given time or is still in progress. */
+    public synchronized Duration longestPause(long sinceNanos, long nowNanos) {
+        long currentMillis = currentStopNanos < 0 ? 0 : (nowNanos - currentStopNanos) / 1_000_000;
+        return Duration.ofMillis(Math.max(currentMillis, maxPauseMillisSince(sinceNanos)));
+    }
+
     synchronized long maxPauseMillisSince(long sinceNanos) {
         return history.stream()
                         .filter(checkpoint -> checkpoint.resumedAtNanos() > sinceNanos)

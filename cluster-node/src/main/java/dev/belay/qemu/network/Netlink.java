@@ -23,6 +23,8 @@ final class Netlink implements AutoCloseable {
     enum Subsystem {
         /** Network devices. */
         ROUTE(0),
+        /** Socket statistics. */
+        SOCK_DIAG(4),
         NETFILTER(12);
 
         private final int protocol;

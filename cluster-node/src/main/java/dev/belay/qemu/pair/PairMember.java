@@ -67,6 +67,7 @@ public final class PairMember {
     private final Takeover takeover;
     private final Duration sharedDiskPause;
     private final PairMonitor monitor;
+    private final GuestDelayMonitor delayMonitor;
     private final PairVouching vouching;
     private final PeerLossHandler peerLossHandler;
     private final PairEventHandler eventHandler;
@@ -107,6 +108,7 @@ public final class PairMember {
         this.checkpointTuner =
                 new CheckpointTuner(replica, qmp, settings.pairs(), state, checkpoints);
         this.monitor = new PairMonitor(this, settings.pairs(), checkpointTuner, listener);
+        this.delayMonitor = new GuestDelayMonitor(this, listener);
         this.vouching = new PairVouching(this, monitor, packetFilter);
         this.takeover = new Takeover(replica, qmp, diskCopies, monitor::isLockstepObserved);
     }
@@ -224,6 +226,14 @@ public final class PairMember {
         peerLossHandler.restoreFromMarker();
         blockOutputAtExitIfLeading();
         monitor.start();
+        if (!state.isSecondary() && state.secondaryAddress().purpose() != PairPurpose.MIGRATION) {
+            Thread.ofVirtual().name("delay-" + replica.replicaId().vm()).start(delayMonitor::run);
+        }
+    }
+
+    /** Returns whether the guest waited too long for writes or checkpoints in the last second. */
+    public boolean isOverBudget() {
+        return delayMonitor.isOverBudget();
     }
 
     /**

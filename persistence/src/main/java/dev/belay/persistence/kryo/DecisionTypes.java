@@ -99,6 +99,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(218, ServerState.Maintenance.class);
         registry.nested(219, Component.class);
         registry.nested(220, Component.Kind.class);
+        registry.since(4, Component.Kind.DISK_SPEED, Component.Kind.LINK_LOSS, Component.Kind.LINK_DELAY);
         registry.nested(221, Component.Health.class);
         registry.nested(222, QemuInfo.class);
         registry.extensible(225, SerializationDefaults.ORPHANED_DISKS, 4);
@@ -443,6 +444,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(443, VmInput.SyncConfirmed.class);
         registry.nested(444, VmInput.SwitchoverReady.class);
         registry.nested(445, VmInput.GuestMemorySent.class);
+        registry.nested(860, VmInput.GuestDelayed.class, since(4));
         registry.nested(446, VmInput.DiskStalled.class);
         registry.extensible(449, SerializationDefaults.DISK_HISTORY, 6);
         registry.nested(460, VmInput.CreateWithDisks.class);

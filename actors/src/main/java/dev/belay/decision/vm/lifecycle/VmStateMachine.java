@@ -83,6 +83,8 @@ public final class VmStateMachine {
                     DiskJobs.onJobFinished(s, context, job);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
+            case Present s when input instanceof VmInput.GuestDelayed report ->
+                    VmSlowPeer.onGuestDelayed(s, context, report);
             case Present s when input instanceof VmInput.GuestHealthReported report ->
                     VmGuestEvents.onHealthReported(s, context, report);
             case Present s

@@ -129,6 +129,10 @@ public final class PairEligibility {
                 .or(() -> tscScalingRefusal(vm.spec(), purpose, view.servers(), source, target))
                 .or(() -> healthRefusal(vm, purpose, source, target))
                 .or(() ->
+                        PeerSlowness.reason(vm, source, target)
+                                .filter(_ -> purpose != PairPurpose.MIGRATION)
+                                .map(reason -> new PlacementRefusal(target.name(), reason, false)))
+                .or(() ->
                         view.disarmPeriod()
                                 .map(disarmPeriod ->
                                         new PlacementRefusal(

@@ -380,7 +380,7 @@ class UnhealthyServerTest {
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.SHARED, "br1")).isPresent())
                 .isEqualTo(kind == Kind.MEMORY || kind == Kind.TEMPERATURE || kind == Kind.DRIVE);
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.EPHEMERAL, "br0")).isPresent())
-                .isEqualTo(kind != Kind.PRESSURE);
+                .isEqualTo(kind != Kind.PRESSURE && !kind.describesSpeed());
     }
 
     @Test
