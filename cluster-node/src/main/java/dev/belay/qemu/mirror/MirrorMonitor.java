@@ -1,5 +1,8 @@
 package dev.belay.qemu.mirror;
 
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import dev.belay.cluster.liveness.ConnectErrors;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
@@ -20,28 +23,40 @@ import java.util.function.LongPredicate;
  * process on the mirror's server is not monitored, because the daemon does not depend on that
  * process.
  *
+ * <p>Connecting and waiting for the greeting may each take the whole timeout, so that a long round
+ * trip does not count as silence. Probes overlap, so that one lost packet does not either.
+ *
  * <p>A timeout could also mean that this server is isolated. Timeouts therefore count as a loss
- * only if this server has had contact with the quorum since the first failed probe (safety rule 7).
+ * only if this server has had contact with the quorum since the mirror fell silent (safety rule 7).
  */
 public final class MirrorMonitor {
     /**
-     * The monitor counts consecutive failures instead of measuring time. Otherwise a pause of this
+     * The monitor counts unanswered probes instead of measuring time. Otherwise a pause of this
      * server would count as time in which the mirror did not respond.
      */
-    private static final int MAX_FAILURES = 4;
+    private static final int MAX_UNANSWERED = 4;
 
     /**
      * Applies if the mirror holds the only valid disks. The limit is higher because a false alarm
      * would then restart the guest.
      */
-    private static final int MAX_FAILURES_FOR_ONLY_COPY = 10 * MAX_FAILURES;
+    private static final int MAX_UNANSWERED_FOR_ONLY_COPY = 10 * MAX_UNANSWERED;
 
     private final PairAddress mirrorAddress;
     private final Duration timeout;
     private final LongPredicate hadQuorumContactSince;
-    private final int probeTimeoutMillis;
+    private final Duration probeInterval;
 
-    private final int maxFailures;
+    private final int maxUnanswered;
+    private final BlockingQueue<ProbeResult> results = new LinkedBlockingQueue<>();
+    private long startedProbes;
+
+    /** The value of {@link #startedProbes} when the last greeting arrived. */
+    private long probesAtLastGreeting;
+
+    private long silentSinceNanos;
+
+    private record ProbeResult(long number, Optional<IOException> failure) {}
 
     /**
      * Creates a monitor.
@@ -58,53 +73,79 @@ public final class MirrorMonitor {
         this.mirrorAddress = mirrorAddress;
         this.timeout = timeout;
         this.hadQuorumContactSince = hadQuorumContactSince;
-        this.maxFailures = mirrorHoldsOnlyValidCopy ? MAX_FAILURES_FOR_ONLY_COPY : MAX_FAILURES;
-        this.probeTimeoutMillis = (int) Math.max(1, timeout.dividedBy(MAX_FAILURES).toMillis());
+        this.maxUnanswered = mirrorHoldsOnlyValidCopy ? MAX_UNANSWERED_FOR_ONLY_COPY : MAX_UNANSWERED;
+        this.probeInterval = timeout.dividedBy(MAX_UNANSWERED);
     }
 
     /** Blocks until the loss has been reported or monitoring is stopped. */
     public void run(BooleanSupplier shouldStop, Consumer<String> onLost) {
-        var consecutiveFailures = 0;
-        var firstFailureNanos = 0L;
-        while (!shouldStop.getAsBoolean()) {
-            var nextProbeAt = TimeMark.after(Duration.ofMillis(probeTimeoutMillis));
-            var lossReason = Optional.<String>empty();
-            try {
-                awaitGreeting();
-                consecutiveFailures = 0;
-            } catch (IOException e) {
-                consecutiveFailures++;
-                if (consecutiveFailures == 1) {
-                    firstFailureNanos = System.nanoTime();
+        var nextProbeAt = TimeMark.now();
+        try {
+            while (!shouldStop.getAsBoolean()) {
+                var result = results.poll(nextProbeAt.remaining().toNanos(), TimeUnit.NANOSECONDS);
+                if (result == null) {
+                    startProbe();
+                    nextProbeAt = TimeMark.after(probeInterval);
+                    continue;
                 }
-                if (ConnectErrors.isRefused(e)) {
-                    lossReason = Optional.of("its storage daemon is refusing connections");
-                } else if (consecutiveFailures >= maxFailures
-                        && hadQuorumContactSince.test(firstFailureNanos)) {
-                    lossReason =
-                            Optional.of(
-                                    "its storage daemon has not responded for %d ms (%s)"
-                                            .formatted(
-                                                    consecutiveFailures * (long) probeTimeoutMillis,
-                                                    e.getMessage()));
+                var lossReason = onResult(result);
+                if (lossReason.isPresent() && !shouldStop.getAsBoolean()) {
+                    onLost.accept(lossReason.get());
+                    return;
                 }
             }
-            if (lossReason.isPresent()) {
-                onLost.accept(lossReason.get());
-                return;
-            }
-            if (!Await.sleepMillis(nextProbeAt.remaining().toMillis())) {
-                return;
-            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
         }
+    }
+
+    private void startProbe() {
+        if (startedProbes == probesAtLastGreeting + 1) {
+            // The previous probe is the first without an answer.
+            silentSinceNanos = System.nanoTime();
+        }
+        long number = ++startedProbes;
+        Thread.ofVirtual()
+                .name("mirror-probe")
+                .start(() -> {
+                    try {
+                        awaitGreeting();
+                        results.add(new ProbeResult(number, Optional.empty()));
+                    } catch (IOException e) {
+                        results.add(new ProbeResult(number, Optional.of(e)));
+                    }
+                });
+    }
+
+    /** Returns why the mirror now counts as lost, if it does. */
+    private Optional<String> onResult(ProbeResult result) {
+        if (result.failure().isEmpty()) {
+            probesAtLastGreeting = startedProbes;
+            return Optional.empty();
+        }
+        var failure = result.failure().get();
+        if (ConnectErrors.isRefused(failure)) {
+            return Optional.of("its storage daemon is refusing connections");
+        }
+        long unanswered = startedProbes - probesAtLastGreeting;
+        if (result.number() <= probesAtLastGreeting
+                || unanswered < maxUnanswered
+                || !hadQuorumContactSince.test(silentSinceNanos)) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                "its storage daemon has not responded for %d ms (%s)"
+                        .formatted(
+                                probeInterval.multipliedBy(maxUnanswered).toMillis(),
+                                failure.getMessage()));
     }
 
     private void awaitGreeting() throws IOException {
         try (var socket = new Socket()) {
             socket.connect(
                     new InetSocketAddress(mirrorAddress.host(), mirrorAddress.nbdPort()),
-                    probeTimeoutMillis);
-            socket.setSoTimeout(probeTimeoutMillis);
+                    (int) timeout.toMillis());
+            socket.setSoTimeout((int) timeout.toMillis());
             if (socket.getInputStream().read() < 0) {
                 throw new IOException("connection closed");
             }

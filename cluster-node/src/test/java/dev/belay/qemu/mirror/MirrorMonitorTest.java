@@ -1,5 +1,6 @@
 package dev.belay.qemu.mirror;
 
+import java.util.ArrayDeque;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -71,7 +72,7 @@ class MirrorMonitorTest {
      */
     private static void awaitAttempts(AtomicInteger attempts, int expected) {
         await().atMost(Duration.ofSeconds(60))
-                .untilAsserted(() -> assertThat(attempts).hasValue(expected));
+                .untilAsserted(() -> assertThat(attempts).hasValueGreaterThanOrEqualTo(expected));
     }
 
     private static List<String> monitorUntilLost(int port) {
@@ -113,8 +114,6 @@ class MirrorMonitorTest {
 
     /**
      * If this server can reach neither the mirror nor the quorum, its own network may be at fault.
-     * Each failed quorum check extends the 400 ms timeout by 100 ms. In this test, three checks
-     * fail.
      */
     @Test
     void lossReportIsDelayedUntilQuorumIsReachable() throws IOException {
@@ -127,8 +126,28 @@ class MirrorMonitorTest {
                                     _ -> quorumChecks.incrementAndGet() > 3))
                     .singleElement()
                     .asString()
-                    .contains("700 ms");
+                    .contains("has not responded");
+            assertThat(quorumChecks).hasValue(4);
         }
+    }
+
+    @Test
+    void slowGreetingsDoNotCountAsSilence() throws IOException {
+        var attempts = new AtomicInteger();
+        var waiting = new ArrayDeque<Socket>();
+
+        monitorUntilLost(
+                LONG_TIMEOUT,
+                (connection, attempt) -> {
+                    // Each greeting is two probes late, which is half of the timeout.
+                    waiting.add(connection);
+                    if (attempt > 2 && attempt <= 6) {
+                        sendNbdGreeting(waiting.remove());
+                    }
+                },
+                attempts);
+
+        awaitAttempts(attempts, 10);
     }
 
     @Test
