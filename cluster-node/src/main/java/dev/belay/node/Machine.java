@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.liveness.PeerQemuBuildsPoller;
 import dev.belay.config.NodeSettings;
@@ -40,7 +41,8 @@ public record Machine(
                 new QemuHypervisor(
                         withNumericAddress(settings.qemu()),
                         peerBuildsPoller,
-                        DataDirectory::requiredClusterVersion);
+                        DataDirectory::requiredClusterVersion,
+                        LinkMeter.onPort(settings.livenessPorts().node()));
         return new Machine(
                 qemu.asHypervisor(),
                 () ->

@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.replication.SyncThrottle;
+import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.decision.cluster.TransferProgress;
@@ -50,6 +52,7 @@ final class PairSyncManager {
     private final QemuSettings settings;
     private final PacketFilter packetFilter;
     private final PairRegistry pairs;
+    private final LinkMeter linkMeter;
 
     /** Returns the replica's lease deadline, and throws if the lease has expired. */
     private final ToLongFunction<ReplicaId> leaseDeadlineLookup;
@@ -64,10 +67,12 @@ final class PairSyncManager {
             QemuSettings settings,
             PacketFilter packetFilter,
             PairRegistry pairs,
+            LinkMeter linkMeter,
             ToLongFunction<ReplicaId> leaseDeadlineLookup) {
         this.settings = settings;
         this.packetFilter = packetFilter;
         this.pairs = pairs;
+        this.linkMeter = linkMeter;
         this.leaseDeadlineLookup = leaseDeadlineLookup;
     }
 
@@ -199,7 +204,23 @@ final class PairSyncManager {
             SyncTicket ticket,
             BiConsumer<SyncStage, Integer> progressListener)
             throws IOException {
-        var syncContext = new SyncContext(progressListener, sync.timeEstimator, ticket);
+        try (var throttle =
+                new SyncThrottle(
+                        linkMeter,
+                        address.host(),
+                        pairs::isAnyPairOverBudget,
+                        address.purpose() == PairPurpose.MIGRATION)) {
+            return run(
+                    sync,
+                    replica,
+                    address,
+                    new SyncContext(progressListener, sync.timeEstimator, ticket, throttle));
+        }
+    }
+
+    private List<Timing> run(
+            Sync sync, Replica replica, PairAddress address, SyncContext syncContext)
+            throws IOException {
         var existingMember = finishRollbackAndFindMember(sync);
         if (existingMember != null
                 && existingMember.state().stage() == PairState.Stage.MOVED
@@ -280,7 +301,7 @@ final class PairSyncManager {
                                         if (stage == SyncStage.LOCKSTEP) {
                                             member.eventHandler().onReplicationStarting();
                                         }
-                                        progressListener.accept(stage, percent);
+                                        syncContext.reportProgress(stage, percent);
                                     }))
                             .run();
             member.completeSync(PairState.Stage.LEADING);

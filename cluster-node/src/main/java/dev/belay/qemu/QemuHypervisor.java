@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.model.ReplicaId;
@@ -40,6 +41,12 @@ public final class QemuHypervisor implements AutoCloseable {
         this(settings, PeerQemuBuilds.NONE, () -> ClusterVersion.NEWEST);
     }
 
+    /** Creates a hypervisor that does not measure its links to other servers. */
+    public QemuHypervisor(
+            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+        this(settings, peerBuilds, clusterVersion, LinkMeter.NONE);
+    }
+
     /**
      * Creates a hypervisor for a cluster member.
      *
@@ -47,7 +54,7 @@ public final class QemuHypervisor implements AutoCloseable {
      *     be downgraded below that version.
      */
     public QemuHypervisor(
-            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion, LinkMeter linkMeter) {
         this.context = HypervisorContext.of(settings, peerBuilds, clusterVersion);
         var prober = new QemuProber(context.installations(), clusterVersion);
         this.pairRegistry =
@@ -61,6 +68,7 @@ public final class QemuHypervisor implements AutoCloseable {
                         settings,
                         context.packetFilter(),
                         pairRegistry,
+                        linkMeter,
                         context.leases()::requireValidDeadline);
         this.terminator = new ReplicaTerminator(context, pairRegistry);
         var launcher = new ReplicaLauncher(context, terminator, this::onReplicaEvent);

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.cluster.liveness.LinkMeter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -51,7 +52,7 @@ class PairSyncManagerTest {
         var packetFilter = new PacketFilter("belay_test", Duration.ofMillis(250));
         var diskCopies = new DiskCopyFiles(settings);
         pairs = new PairRegistry(settings, packetFilter, diskCopies, _ -> {});
-        syncManager = new PairSyncManager(settings, packetFilter, pairs, _ -> 0);
+        syncManager = new PairSyncManager(settings, packetFilter, pairs, LinkMeter.NONE, _ -> 0);
         var files = ReplicaFiles.of(settings.runDir(), WEB, PRIMARY_REPLICA_ID.epoch());
         Files.createDirectories(files.dir());
         // The replica stays in the starting phase, so it is not monitored.

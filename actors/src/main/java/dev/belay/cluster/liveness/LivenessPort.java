@@ -55,6 +55,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 leaving                       belay/1 leaving YES (machine is shutting down) | NO
  *  belay/1 report                        belay/1 report FIELD … (see NodeReport)
  *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
+ *  belay/1 discard                       (echoes the request; see BandwidthProbe)
  *  belay/1 qemus                         belay/1 qemus USABLE_BUILD,… RUNNING_BUILD,…
  *  belay/1 qemu VM EPOCH                 belay/1 qemu BUILD
  *  belay/1 machine VM EPOCH              belay/1 machine QEMU_MACHINE_TYPE
@@ -304,6 +305,10 @@ public final class LivenessPort implements AutoCloseable {
             var in = reader(connection);
             String line;
             while ((line = readLine(in)) != null) {
+                if (line.equals(BandwidthProbe.REQUEST)) {
+                    BandwidthProbe.serve(connection);
+                    return;
+                }
                 connection.getOutputStream().write((onRequest(line) + "\n").getBytes(ASCII));
             }
         } catch (IOException e) {

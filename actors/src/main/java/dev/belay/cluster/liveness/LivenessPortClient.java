@@ -9,7 +9,7 @@ import java.net.Socket;
 
 /** Sends a single request to another node's {@link LivenessPort}. */
 final class LivenessPortClient {
-    private static final int TIMEOUT_MILLIS = 500;
+    static final int TIMEOUT_MILLIS = 500;
 
     private LivenessPortClient() {}
 
@@ -18,10 +18,15 @@ final class LivenessPortClient {
      * replying, the result is the literal text "null".
      */
     static String query(NodeDirectory.Node peer, int port, String request) throws IOException {
+        return query(peer, port, request, TIMEOUT_MILLIS);
+    }
+
+    static String query(NodeDirectory.Node peer, int port, String request, int timeoutMillis)
+            throws IOException {
         try (var connection = new Socket()) {
-            connection.connect(new InetSocketAddress(peer.address(), port), TIMEOUT_MILLIS);
+            connection.connect(new InetSocketAddress(peer.address(), port), timeoutMillis);
             connection.setTcpNoDelay(true);
-            connection.setSoTimeout(TIMEOUT_MILLIS);
+            connection.setSoTimeout(timeoutMillis);
             connection.getOutputStream().write((request + "\n").getBytes(ASCII));
             return String.valueOf(
                     LivenessPort.readLine(LivenessPort.reader(connection), NodeReport.MAX_LENGTH));

@@ -36,6 +36,12 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
                         .map(ReceivedReport::report);
     }
 
+    /** Waits longer than other polls, because a report about a slow link has to cross that link. */
+    @Override
+    int timeoutMillis() {
+        return 2000;
+    }
+
     @Override
     Optional<ReceivedReport> onReply(ServerName peer, String reply, Duration roundTrip) {
         return NodeReport.parse(reply).map(report -> new ReceivedReport(report, TimeMark.now()));

@@ -41,6 +41,10 @@ public abstract class PeerPoller<T> {
      */
     abstract Optional<T> onReply(ServerName peer, String reply, Duration roundTrip);
 
+    int timeoutMillis() {
+        return LivenessPortClient.TIMEOUT_MILLIS;
+    }
+
     /** Returns the polling task, which the caller starts. */
     public final PeriodicTask createTask() {
         var taskName = request.replace(LivenessPort.PROTOCOL + " ", "poll-");
@@ -61,7 +65,7 @@ public abstract class PeerPoller<T> {
     final void poll(NodeDirectory.Node peer) {
         try {
             var sentAt = TimeMark.now();
-            var reply = LivenessPortClient.query(peer, port, request);
+            var reply = LivenessPortClient.query(peer, port, request, timeoutMillis());
             var value = onReply(peer.name(), reply, sentAt.elapsed());
             if (value.isPresent()) {
                 cache.put(peer.name(), value.get());

@@ -1,5 +1,6 @@
 package dev.belay.feature.alert;
 
+import dev.belay.feature.status.SpeedMonitor;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.NodeReports;
 import dev.belay.config.HostAddress;
@@ -65,6 +66,7 @@ public final class AlertFeature {
                 certificateFile.isEmpty()
                         ? "Restart that node to generate a new certificate. The fingerprint will change."
                         : "Renew %s, then restart that node.".formatted(certificateFile);
+        var speedMonitor = SpeedMonitor.of(settings);
         Supplier<NodeReport> localReport =
                 () ->
                         new NodeReport(
@@ -73,22 +75,22 @@ public final class AlertFeature {
                                                 allowsRemoteLogin.getAsBoolean())
                                         .orElse(""),
                                 !alerts.undeliveredConcernIds().isEmpty(),
-                                Stream.concat(
-                                                Stream.concat(
-                                                        alerts.deliveryConcerns().stream(),
-                                                        node.inspector().stream()
-                                                                .flatMap(inspector ->
-                                                                        inspector
-                                                                                .concerns(
-                                                                                        self.name())
-                                                                                .stream())),
+                                Stream.of(
+                                                alerts.deliveryConcerns(),
+                                                speedMonitor.concerns(),
+                                                node.inspector()
+                                                        .map(inspector ->
+                                                                inspector.concerns(self.name()))
+                                                        .orElse(List.of()),
                                                 certificateValidity
                                                         .flatMap(period ->
                                                                 period.certificateExpiryConcern(
                                                                         self.name(),
                                                                         expiryRemedy,
                                                                         Instant.now()))
-                                                        .stream())
+                                                        .stream()
+                                                        .toList())
+                                        .flatMap(List::stream)
                                         .toList());
         var reports =
                 new NodeReports(
@@ -97,7 +99,7 @@ public final class AlertFeature {
         node.statusSources().setReportLookup(reports::reportOf);
         return new Feature(
                 _ -> resources(alerts::sendTestAlert),
-                Stream.concat(alerts.tasks().stream(), Stream.of(reports.createTask())).toList());
+                Stream.concat(alerts.tasks().stream(), Stream.of(reports.createTask(), speedMonitor.createTask())).toList());
     }
 
     /**

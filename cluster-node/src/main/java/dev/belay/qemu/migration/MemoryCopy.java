@@ -1,5 +1,6 @@
 package dev.belay.qemu.migration;
 
+import dev.belay.decision.replica.SyncRate;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
@@ -21,12 +22,17 @@ public final class MemoryCopy {
     private static final int MAX_DOWNTIME_MILLIS = 2_000;
     private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
 
+
+    /** Later passes run at full speed, so that a limit never keeps the copy from finishing. */
+    private static final int MAX_THROTTLED_PASSES = 8;
+
     private static final Set<String> TERMINAL_STATUSES =
             Set.of("failed", "cancelled", "completed", "none");
 
     private final PairQmp qmp;
     private final PairAddress peerAddress;
     private final String extraMigrationCapability;
+    private long bandwidthLimit;
 
     public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraMigrationCapability) {
         this.qmp = qmp;
@@ -42,11 +48,14 @@ public final class MemoryCopy {
      */
     public void copyUntilSwitchover(
             ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
+        var throttle = progress.throttle();
+        throttle.beginCopy();
+        bandwidthLimit = throttle.limit();
         qmp.setMigrationCapabilities(
                 true, "return-path", "pause-before-switchover", extraMigrationCapability);
         qmp.run(
                 "migrate-set-parameters",
-                parameters.put("max-bandwidth", 0).put("downtime-limit", downtimeLimitMillis(0)));
+                parameters.put("max-bandwidth", bandwidthLimit).put("downtime-limit", downtimeLimitMillis(0)));
         qmp.run(
                 "migrate",
                 QmpClient.arguments()
@@ -60,6 +69,8 @@ public final class MemoryCopy {
             var migration = qmp.run("query-migrate");
             var status = migration.path("status").asText();
             if (status.equals("pre-switchover")) {
+                // The guest is paused now, and the limit must not apply to checkpoints either.
+                setBandwidthLimit(SyncRate.UNLIMITED);
                 progress.reportPercent(100);
                 return;
             }
@@ -82,7 +93,17 @@ public final class MemoryCopy {
                         QmpClient.arguments()
                                 .put("downtime-limit", downtimeLimitMillis(passCount)));
             }
+            throttle.recordProgress(ram.path("transferred").asLong());
+            setBandwidthLimit(
+                    passCount <= MAX_THROTTLED_PASSES ? throttle.limit() : SyncRate.UNLIMITED);
             Await.sleepMillis(4);
+        }
+    }
+
+    private void setBandwidthLimit(long limit) {
+        if (limit != bandwidthLimit) {
+            qmp.run("migrate-set-parameters", QmpClient.arguments().put("max-bandwidth", limit));
+            bandwidthLimit = limit;
         }
     }
 

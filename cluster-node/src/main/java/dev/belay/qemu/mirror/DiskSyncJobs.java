@@ -1,5 +1,7 @@
 package dev.belay.qemu.mirror;
 
+import java.util.ArrayList;
+import dev.belay.qemu.replication.SyncThrottle;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
@@ -63,6 +65,7 @@ public final class DiskSyncJobs {
     private Optional<String> resyncBitmap = Optional.empty();
 
     private boolean wereDisksCompared;
+    private BlockJobLimits limits;
 
     /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
     private final Map<String, List<String>> bitmapsByNode = new HashMap<>();
@@ -101,6 +104,7 @@ public final class DiskSyncJobs {
         this.targetNodeName = targetNodeName;
         this.targetNodeFactory = targetNodeFactory;
         this.comparison = new DiskComparison(settings, manifest, qmp, peerEpoch, diskIndexes);
+        this.limits = new BlockJobLimits(qmp, SyncThrottle.none(), diskIndexes.size());
     }
 
     /**
@@ -145,9 +149,11 @@ public final class DiskSyncJobs {
                     wereDisksCompared
                             ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
                             : Optional.empty();
-            // Check the peer again, because comparing the disks may have taken a long time.
-            PeerReachability.requireReachable(peerAddress);
         }
+        progress.throttle().beginCopy();
+        limits = new BlockJobLimits(qmp, progress.throttle(), diskIndexes.size());
+        // Check the peer again, because the steps above may have taken a long time.
+        PeerReachability.requireReachable(peerAddress);
         localNodeNames()
                 .forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmapNames(localNode)));
         // Always copy the tiny internal disks (UEFI flash and TPM state) in full. Their bitmaps may
@@ -228,7 +234,7 @@ public final class DiskSyncJobs {
     private void startMirrorJob(int diskIndex) {
         qmp.run(
                 "blockdev-mirror",
-                QmpClient.arguments()
+                limits.mirrorArguments()
                         .put("job-id", PairQemuArguments.copyJobId(diskIndex, peerEpoch))
                         .put("device", QemuCommand.topNodeName(diskIndex))
                         .put("target", targetNodeName.apply(diskIndex))
@@ -252,7 +258,7 @@ public final class DiskSyncJobs {
                         diskIndex, PairQemuArguments.resyncNodeName(diskIndex, peerEpoch)));
         qmp.run(
                 "blockdev-backup",
-                QmpClient.arguments()
+                limits.backupArguments()
                         .put("job-id", PairQemuArguments.resyncJobId(diskIndex, peerEpoch))
                         .put(
                                 "device",
@@ -286,7 +292,11 @@ public final class DiskSyncJobs {
         while (true) {
             throwIfAborted.run();
             var status = checkStatus();
-            if (status.ready) {
+            if (status.copyingJobIds.isEmpty()) {
+                limits.lift(
+                        diskIndexes.stream()
+                                .map(diskIndex -> PairQemuArguments.copyJobId(diskIndex, peerEpoch))
+                                .toList());
                 finishResyncJobs();
                 // Verify that no mirror job failed while the resync jobs were finishing.
                 checkStatus();
@@ -300,6 +310,7 @@ public final class DiskSyncJobs {
             }
             progress.recordProgress(
                     status.position, status.copiedBytes, status.totalBytes - status.copiedBytes);
+            limits.adjust(status.copiedBytes, status.copyingJobIds);
             Await.sleepMillis(POLL_MILLIS);
         }
     }
@@ -308,6 +319,7 @@ public final class DiskSyncJobs {
      * The combined progress of the jobs.
      *
      * @param position the sum of the jobs' byte offsets, including holes
+     * @param copyingJobIds one job for each disk that is not in sync yet
      * @param isScanningForHoles whether a job is still scanning its disk for holes. QEMU reports no
      *     progress during that scan.
      */
@@ -315,7 +327,7 @@ public final class DiskSyncJobs {
             long position,
             long copiedBytes,
             long totalBytes,
-            boolean ready,
+            List<String> copyingJobIds,
             boolean isScanningForHoles) {
         int percent() {
             return SyncProgressTracker.percent(copiedBytes, totalBytes);
@@ -338,7 +350,7 @@ public final class DiskSyncJobs {
         var position = 0L;
         var copiedBytes = 0L;
         var totalBytes = 0L;
-        var readyCount = 0;
+        var copyingJobIds = new ArrayList<String>();
         var isScanningForHoles = false;
         for (var diskIndex : diskIndexes) {
             var mirrorJob =
@@ -362,13 +374,15 @@ public final class DiskSyncJobs {
             totalBytes +=
                     allocation == null ? job.path("len").asLong() : allocation.totalDataBytes();
             var resyncDone = !isResyncing || job.path("status").asText().equals("pending");
-            readyCount += resyncDone && mirrorJob.path("status").asText().equals("ready") ? 1 : 0;
+            if (!resyncDone || !mirrorJob.path("status").asText().equals("ready")) {
+                copyingJobIds.add(job.path("device").asText());
+            }
         }
         return new SyncStatus(
                 position,
                 copiedBytes,
                 totalBytes,
-                readyCount == diskIndexes.size(),
+                copyingJobIds,
                 isScanningForHoles);
     }
 
@@ -437,7 +451,7 @@ public final class DiskSyncJobs {
             return "the block job no longer exists";
         }
         return switch (job.path("io-status").asText()) {
-            case "failed" -> "read error on this server or write error on the other";
+            case "failed" -> "lost connection, read error on this server, or write error on the other";
             case "nospace" -> "the other server is out of disk space";
             default -> job.path("error").asText("");
         };

@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.decision.SyncStage;
 import dev.belay.job.ProgressStream;
 import dev.belay.qemu.disk.BulkQueue;
@@ -91,7 +92,8 @@ public final class DiskVerification {
                             new SyncContext(
                                     (_, percentDone) -> percent.set(percentDone),
                                     estimator,
-                                    queueTicket),
+                                    queueTicket,
+                                    SyncThrottle.none()),
                             0));
         }
     }

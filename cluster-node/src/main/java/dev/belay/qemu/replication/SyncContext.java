@@ -12,12 +12,13 @@ import java.util.function.BiConsumer;
 public record SyncContext(
         BiConsumer<SyncStage, Integer> progressListener,
         CopyTimeEstimator estimator,
-        SyncTicket transferTicket) {
+        SyncTicket transferTicket,
+        SyncThrottle throttle) {
     public void reportProgress(SyncStage stage, int percent) {
         progressListener.accept(stage, percent);
     }
 
     public SyncContext withProgressListener(BiConsumer<SyncStage, Integer> listener) {
-        return new SyncContext(listener, estimator, transferTicket);
+        return new SyncContext(listener, estimator, transferTicket, throttle);
     }
 }

@@ -36,6 +36,10 @@ public final class SyncProgressTracker {
         return totalBytes <= 0 ? 0 : (int) Math.min(99, 100 * doneBytes / totalBytes);
     }
 
+    public SyncThrottle throttle() {
+        return context.throttle();
+    }
+
     public void reportPercent(int percent) {
         if (percent > reportedPercent) {
             reportedPercent = percent;

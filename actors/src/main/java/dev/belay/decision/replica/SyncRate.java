@@ -1,0 +1,46 @@
+package dev.belay.decision.replica;
+
+/**
+ * Decides how fast a sync may send. The limit is halved while the sync delays other traffic, and
+ * grows again afterward. All rates are in bytes per second.
+ *
+ * @param limit the allowed rate, or {@link #UNLIMITED}
+ * @param peak the highest rate that the sync has reached
+ */
+public record SyncRate(long limit, long peak) {
+    /** QEMU uses the same value. */
+    public static final long UNLIMITED = 0;
+
+    static final long MIN_LIMIT = 128 << 10;
+
+    public static final SyncRate FULL_SPEED = new SyncRate(UNLIMITED, 0);
+
+    /** Returns the initial rate on a link that is so slow that the sync would fill it at once. */
+    public static SyncRate onSlowLink(long bandwidth) {
+        return new SyncRate(Math.max(MIN_LIMIT, bandwidth / 3), bandwidth);
+    }
+
+    /**
+     * Returns the rate after an interval in which other traffic was delayed.
+     *
+     * @param maxSlowdown the factor by which the limit may fall below the peak. The delay may have
+     *     another cause, and the sync must finish even then.
+     */
+    public SyncRate slower(long throughput, int maxSlowdown) {
+        if (throughput <= 0) {
+            return this;
+        }
+        // A sync that cannot even reach its minimum shows that the link or a disk has become slower.
+        boolean isPeakOutdated = throughput < peak / maxSlowdown / 2;
+        long newPeak = Math.max(throughput, isPeakOutdated ? peak / 4 : peak);
+        long current = limit == UNLIMITED ? throughput : Math.min(limit, throughput);
+        long floor = Math.max(MIN_LIMIT, newPeak / maxSlowdown);
+        return new SyncRate(Math.max(floor, current / 2), newPeak);
+    }
+
+    /** Returns the rate after an interval without delays. A limit that has no effect is lifted. */
+    public SyncRate faster(long throughput) {
+        long newPeak = Math.max(peak, throughput);
+        return new SyncRate(limit > 2 * newPeak ? UNLIMITED : limit + limit / 4, newPeak);
+    }
+}

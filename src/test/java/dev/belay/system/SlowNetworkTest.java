@@ -1,0 +1,131 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.ComponentFault;
+import dev.belay.lab.Lab;
+import dev.belay.lab.TestVm;
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Checks syncs and the status on a cluster network that is slower than required. */
+@Tag("disks")
+class SlowNetworkTest {
+    private static final int IMAGE_MIB = 40;
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+    @RegisterExtension static final LabExtension LAB = new LabExtension("slownet");
+
+    private final Lab lab = LAB.lab();
+    private final ClusterDriver cluster = new ClusterDriver(lab);
+
+    @AfterEach
+    void repair() {
+        lab.repairAll();
+    }
+
+    @Test
+    void syncsFinishOnCongestedLinkWhileOtherVmsStayProtected() throws IOException {
+        var image = writeRandomImage();
+        var mirrored = MirroredVmDriver.create(cluster, "mir");
+        var movingGuest = cluster.createVm("mover", TestVm.Disk.NONE);
+        try (var twin = LockstepVmDriver.create(lab);
+                var client = LockstepVmDriver.connectClient(twin.address())) {
+            assertThat(concernIdsOn("alpha")).doesNotContain("bandwidth/alpha/bravo");
+            var earlierFailures = pairFailures();
+            var whileProtected =
+                    await().atMost(ClusterDriver.TIMEOUT)
+                            .pollInterval(POLL_INTERVAL)
+                            .failFast(() -> {
+                                assertThat(pairFailures()).isEqualTo(earlierFailures);
+                            });
+            lab.injectFault("bravo", ComponentFault.LINK_CONGESTED);
+            client.resetLongestWait();
+
+            mirrored.assertUninterrupted(() -> {
+                var startedAt = TimeMark.now();
+                createVm("one", image, twin.primary());
+                createVm("two", image, twin.primary());
+                whileProtected.until(() -> isProtected("one") && isProtected("two"));
+                System.out.printf("Synced in %s: %s%n", startedAt.elapsed(), client.stats());
+            });
+
+            var target = cluster.otherServer(cluster.serverOf("mover"));
+            lab.post("/api/v1/vms/mover/move?to=" + target);
+            whileProtected.until(() -> cluster.serverOf("mover").equals(target));
+            cluster.awaitReachable(movingGuest);
+            System.out.printf("Migrated: %s%n", client.stats());
+
+            whileProtected.until(() -> concernIdsOn("witness").contains("bandwidth/alpha/bravo"));
+            assertThat(List.of("mir", LockstepVmDriver.VM)).allMatch(this::isProtected);
+            twin.assertNoClientErrors();
+        }
+    }
+
+    @Test
+    void statusWarnsAboutDistantWitnessUntilItIsRepaired() {
+        var polling = await().atMost(ClusterDriver.TIMEOUT).pollInterval(POLL_INTERVAL);
+
+        lab.injectFault("witness", ComponentFault.LINK_DISTANT);
+        for (var node : lab.nodes()) {
+            polling.ignoreExceptions().until(() -> concernIdsOn(node).contains("latency/witness"));
+        }
+
+        lab.repairAll();
+        polling.until(() -> !concernIdsOn("alpha").contains("latency/witness"));
+    }
+
+    private Path writeRandomImage() throws IOException {
+        var data = new byte[IMAGE_MIB << 20];
+        new Random(1).nextBytes(data);
+        return Files.write(
+                Files.createDirectories(lab.sharedDirectory()).resolve("random.raw"), data);
+    }
+
+    private void createVm(String name, Path image, String server) {
+        var spec =
+                """
+                {"name": "%s", "memoryMiB": 64, "placement": {"prefer": ["%s"]},
+                 "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
+                """
+                        .formatted(name, server, image);
+        var response = RawApi.call(lab, "POST", "/api/v1/vms", spec);
+        assertThat(response.status()).as("%s", response).isLessThan(300);
+    }
+
+    private boolean isProtected(String vm) {
+        return lab.get("/api/v1/vms/" + vm)
+                .filter(view -> view.path("protection").asText().equals("PROTECTED"))
+                .isPresent();
+    }
+
+    /** Returns the events of all aborted syncs and dropped mirrors or secondaries. */
+    private List<String> pairFailures() {
+        return lab.get("/api/v1/events?from=1&max=1000").orElseThrow().findValues("event").stream()
+                .filter(event ->
+                        switch (event.path("type").asText()) {
+                            case "PairEnded", "MirrorEnded", "PairLost" -> true;
+                            // A successful migration also ends with this event.
+                            case "SoloGranted" -> !event.toString().contains("mover");
+                            default -> false;
+                        })
+                .map(Object::toString)
+                .toList();
+    }
+
+    private List<String> concernIdsOn(String node) {
+        return RawApi.call(lab.apiUri(node), "GET", "/api/v1/concerns", "")
+                .body()
+                .findValuesAsText("id");
+    }
+}
