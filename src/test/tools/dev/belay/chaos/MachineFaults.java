@@ -1,5 +1,6 @@
 package dev.belay.chaos;
 
+import java.util.UUID;
 import dev.belay.chaos.TargetCluster.Action;
 import java.util.EnumSet;
 import java.util.Optional;
@@ -33,9 +34,7 @@ final class MachineFaults {
     private static final String FILTER_SCRIPT =
             """
             nft -f - <<'rules'
-            add table inet belay_chaos
-            delete table inet belay_chaos
-            table inet belay_chaos {
+            table inet %s {
               chain in {
                 type filter hook input priority -300; policy accept;
                 iif lo accept
@@ -52,7 +51,14 @@ final class MachineFaults {
             rules
             """;
 
-    private static final String REMOVE_FILTER = "nft delete table inet belay_chaos";
+    /** Cancels the expiry timer only if the filter is gone. The timer leads its process group. */
+    private static final String REMOVE_FILTER_SCRIPT =
+            """
+            nft delete table inet %1$s 2>/dev/null || exit 0
+            %2$s
+            for timer in $(find_programs 'sh -c sleep' %1$s); do kill -- "-$timer" || :; done
+            """;
+
     private static final String PACKET_LOSS_RULE = "numgen random mod 100 < 5 drop";
     private static final String NO_RULE = "";
 
@@ -84,20 +90,26 @@ final class MachineFaults {
             case PACKET_LOSS ->
                     Optional.of(filterPackets(node, PACKET_LOSS_RULE, PACKET_LOSS_RULE));
             case CPU_LOAD -> {
+                var name = newFaultName();
                 shell.run(
                         node,
                         "for one in $(seq \"$(nproc)\"); do timeout %d sh -c 'while :; do :; done' %s & done"
                                 .formatted(
                                         MAX_FAULT_SECONDS,
-                                        "belay-chaos </dev/null >/dev/null 2>&1"));
+                                        name + " </dev/null >/dev/null 2>&1"));
                 yield Optional.of(() ->
                         shell.run(
                                 node,
                                 FIND_PROGRAMS_SCRIPT
-                                        + "kill $(find_programs timeout belay-chaos) || :"));
+                                        + "kill $(find_programs timeout %s) || :".formatted(name)));
             }
             default -> Optional.empty();
         };
+    }
+
+    /** Returns a unique name, so that neither an undo nor a timer can end another fault. */
+    private static String newFaultName() {
+        return "belay_chaos_" + UUID.randomUUID().toString().substring(0, 8);
     }
 
     private Action kill(String node, String program, String args) {
@@ -109,13 +121,14 @@ final class MachineFaults {
     }
 
     private Action filterPackets(String node, String inputRule, String outputRule) {
+        var table = newFaultName();
         return InjectionFailedException.attemptWithUndo(
                 () ->
                         shell.run(
                                 node,
-                                delayedUndoScript(REMOVE_FILTER)
-                                        + FILTER_SCRIPT.formatted(inputRule, outputRule)),
-                () -> shell.run(node, REMOVE_FILTER + " 2>/dev/null || :"));
+                                delayedUndoScript("nft delete table inet " + table)
+                                        + FILTER_SCRIPT.formatted(table, inputRule, outputRule)),
+                () -> shell.run(node, REMOVE_FILTER_SCRIPT.formatted(table, FIND_PROGRAMS_SCRIPT)));
     }
 
     /**
