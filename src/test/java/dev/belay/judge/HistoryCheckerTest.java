@@ -345,6 +345,34 @@ class HistoryCheckerTest {
         }
 
         @Test
+        void stalledGuestMayTimeOutButNotResetConnection() {
+            for (var fault : List.of("switch-off", "node-hung on=alpha", "disk-slow on=alpha")) {
+                var history =
+                        historyWithLostConnection("RESTART", "200 chaos begin id=1 kind=" + fault);
+                assertViolation(history, RULE, "reset");
+                assertNoViolation(history.replace("reset", "Read timed out"));
+            }
+        }
+
+        @Test
+        void slowDiskOfAnotherServerMustNotCauseTimeout() {
+            var slowDisk = "200 chaos begin id=1 kind=disk-slow on=bravo";
+            assertViolation(
+                    historyWithLostConnection("SYSTEM", slowDisk).replace("reset", "timed out"),
+                    RULE,
+                    "disk-slow on [bravo]");
+        }
+
+        @Test
+        void takeoverIsNotGuaranteedOnBadNetwork() {
+            for (var fault : List.of("switch-off", "wire-loses on=alpha")) {
+                assertNoViolation(
+                        historyWithLostConnection(
+                                "SYSTEM", "150 chaos begin id=2 kind=" + fault + "\n" + POWER_CUT));
+            }
+        }
+
+        @Test
         void cpuLoadAndClockShiftDoNotCountAsFailures() {
             assertViolation(
                     historyWithLostConnection(
@@ -405,6 +433,14 @@ class HistoryCheckerTest {
         @Test
         void requiresProtectionForFiveConsecutiveSeconds() {
             assertViolation(historyWithProtection(20, 23, "power"), RULE, "5 consecutive seconds");
+        }
+
+        @Test
+        void allowsSlowerRecoveryAfterSlowdownOrSwitchOutage() {
+            for (var kind : List.of("disk-slow", "wire-loses", "wire-congested", "switch-off")) {
+                assertNoViolation(historyWithProtection(155, 240, kind));
+                assertViolation(historyWithProtection(165, 240, kind), RULE, "within 150 s");
+            }
         }
 
         @Test

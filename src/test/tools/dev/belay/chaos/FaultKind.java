@@ -9,6 +9,8 @@ import java.time.Duration;
 enum FaultKind {
     QEMU_KILLED("qemu-killed", Target.VM_HOST, 1, 1),
     NODE_KILLED("node-killed", Target.ANY_NODE, 1, 1),
+    /** Pauses only the node process, for less time than the cluster waits for it. */
+    NODE_HUNG("node-hung", Target.ANY_NODE, 2, 8),
     POWER_LOSS("power", Target.ANY_NODE, 1, 8),
     PROCESSES_KILLED("processes-killed", Target.ANY_SERVER, 1, 8),
     SERVER_FROZEN("frozen", Target.ANY_SERVER, 1, 8),
@@ -19,13 +21,17 @@ enum FaultKind {
     /** Cuts only the link between a VM's two servers. */
     PEER_LINK_CUT("cut-between", Target.VM_HOST, 1, 12),
     LOW_BANDWIDTH("wire-slow", Target.ANY_NODE, 5, 15),
-    PACKET_LOSS("wire-loses", Target.ANY_NODE, 5, 15),
+    PACKET_LOSS("wire-loses", Target.ANY_NODE, 5, 25),
+    CONGESTION("wire-congested", Target.ANY_SERVER, 10, 25),
+    /** Affects all nodes, whichever is the target. */
+    SWITCH_OUTAGE("switch-off", Target.ANY_NODE, 2, 40),
     CLOCK_AHEAD("clock-ahead", Target.ANY_NODE, 1, 10),
     CLOCK_BEHIND("clock-behind", Target.ANY_NODE, 1, 10),
     CPU_LOAD("load", Target.ANY_SERVER, 5, 15),
     REBOOTED("rebooted", Target.ANY_SERVER, 3, 10),
     DISK_ERROR("disk-error", Target.VM_HOST, 2, 10),
     DISK_HANG("disk-hang", Target.VM_HOST, 2, 10),
+    DISK_SLOW("disk-slow", Target.VM_HOST, 10, 25),
     DISK_FULL("disk-full", Target.VM_HOST, 2, 10),
     DISK_READ_ONLY("disk-read-only", Target.VM_HOST, 2, 10),
     UPLINK_DOWN("uplink-carrier", Target.VM_HOST, 2, 10),
@@ -74,6 +80,10 @@ enum FaultKind {
 
     Target target() {
         return target;
+    }
+
+    boolean affectsWholeCluster() {
+        return this == CPU_LOAD || this == ADD_SERVER || this == SWITCH_OUTAGE;
     }
 
     Duration minDuration() {

@@ -223,6 +223,10 @@ final class LabCluster implements TargetCluster {
         }
         if (installations.isEmpty()) {
             faults.remove(FaultKind.UPDATE_NODE);
+        } else {
+            // The previous release reboots or stalls guests under these faults.
+            faults.removeAll(
+                    Set.of(FaultKind.NODE_HUNG, FaultKind.SWITCH_OUTAGE, FaultKind.DISK_SLOW));
         }
         if (!lab.supportsJoining()) {
             faults.removeAll(Set.of(FaultKind.ADD_SERVER, FaultKind.REMOVE_SERVER));
@@ -262,7 +266,7 @@ final class LabCluster implements TargetCluster {
     public Action inject(FaultKind kind, String vm, String node) {
         var undo = applyFault(kind, vm, node);
         return () -> {
-            if (lab.nodes().contains(node)) {
+            if (kind.affectsWholeCluster() || lab.nodes().contains(node)) {
                 undo.run();
             }
         };
@@ -280,6 +284,10 @@ final class LabCluster implements TargetCluster {
             case NODE_KILLED -> {
                 lab.crashNodeProcess(node);
                 yield () -> {};
+            }
+            case NODE_HUNG -> {
+                lab.pauseNodeProcess(node);
+                yield () -> lab.resumeNodeProcess(node);
             }
             case POWER_LOSS -> {
                 // Repair the disk first, because SIGKILL does not take effect while a process is
@@ -312,9 +320,11 @@ final class LabCluster implements TargetCluster {
                 lab.limitBandwidth(node, LOW_BANDWIDTH_MBPS);
                 yield () -> lab.healNetwork(node);
             }
-            case PACKET_LOSS -> {
-                lab.injectFault(node, ComponentFault.LINK_LOSSY);
-                yield () -> lab.healNetwork(node);
+            case PACKET_LOSS -> failComponent(node, ComponentFault.LINK_LOSSY);
+            case CONGESTION -> failComponent(node, ComponentFault.LINK_CONGESTED);
+            case SWITCH_OUTAGE -> {
+                lab.powerOffSwitch();
+                yield lab::powerOnSwitch;
             }
             case CLOCK_AHEAD -> shiftClock(node, CLOCK_JUMP);
             case CLOCK_BEHIND -> shiftClock(node, CLOCK_JUMP.negated());
@@ -322,6 +332,7 @@ final class LabCluster implements TargetCluster {
             case DISK_READ_ONLY -> failComponent(node, ComponentFault.DISK_READ_ONLY);
             case DISK_ERROR -> failComponent(node, ComponentFault.DISK_ERROR);
             case DISK_HANG -> failComponent(node, ComponentFault.DISK_HANG);
+            case DISK_SLOW -> failComponent(node, ComponentFault.DISK_SLOW);
             case DISK_FULL -> failComponent(node, ComponentFault.DISK_FULL);
             case UPLINK_DOWN -> failComponent(node, ComponentFault.UPLINK_CARRIER);
             case UPLINK_BLACKHOLE -> failComponent(node, ComponentFault.UPLINK_SILENT);

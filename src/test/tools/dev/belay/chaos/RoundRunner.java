@@ -151,7 +151,7 @@ final class RoundRunner {
                     node,
                     "vm",
                     vm);
-        } else if (fault.kind() == FaultKind.CPU_LOAD || fault.kind() == FaultKind.ADD_SERVER) {
+        } else if (fault.kind().affectsWholeCluster()) {
             recorder.record(
                     "chaos", "begin", "id", faultId, "kind", fault.kind().label(), "about", vm);
         } else {

@@ -72,7 +72,9 @@ final class VmStatusPoller implements AutoCloseable {
                     "state",
                     state,
                     "on",
-                    vmJson.path("primary").asText());
+                    vmJson.path("primary").asText(),
+                    "fast",
+                    vmJson.findValues("fastPath").stream().anyMatch(JsonNode::asBoolean));
             latestByVm.compute(
                     vm,
                     (_, status) ->

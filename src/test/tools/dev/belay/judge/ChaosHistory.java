@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param unprobedVms the VMs for which no ARP probes could be sent
  * @param stalls the periods in which the machine that ran the test was unresponsive
  * @param reverts the attempts to revert a VM to a snapshot
+ * @param includesPreviousRelease whether some nodes ran the previous release
  */
 record ChaosHistory(
         List<ClientRequest> requests,
@@ -42,6 +43,7 @@ record ChaosHistory(
         Set<String> unprobedVms,
         List<Span> stalls,
         List<RecordedRevert> reverts,
+        boolean includesPreviousRelease,
         long startedAt,
         long endedAt) {
 
@@ -117,6 +119,14 @@ record ChaosHistory(
         return stalls.stream().anyMatch(stall -> stall.overlaps(from, to));
     }
 
+    /** Returns the nodes that ran a VM at any time. */
+    Set<String> servers() {
+        return samples.values().stream()
+                .flatMap(List::stream)
+                .map(VmStatusSample::server)
+                .collect(Collectors.toSet());
+    }
+
     List<String> vms() {
         return Stream.concat(requests.stream().map(ClientRequest::vm), samples.keySet().stream())
                 .distinct()
@@ -135,6 +145,7 @@ record ChaosHistory(
         private final Set<String> unprobedVms = new TreeSet<>();
         private final List<Span> stalls = new ArrayList<>();
         private final Map<String, RecordedRevert> reverts = new HashMap<>();
+        private boolean includesPreviousRelease;
         private long startedAt = Long.MAX_VALUE;
         private long endedAt = Long.MIN_VALUE;
 
@@ -202,7 +213,8 @@ record ChaosHistory(
                                                 entry.field("vm"),
                                                 entry.field("level"),
                                                 entry.field("protection"),
-                                                entry.optionalField("on").orElse("")));
+                                                entry.optionalField("on").orElse(""),
+                                                "true".equals(entry.fields().get("fast"))));
                 case "line" ->
                         diskDumps
                                 .computeIfAbsent(diskCopyOf(entry), _ -> new TreeMap<>())
@@ -216,6 +228,7 @@ record ChaosHistory(
                                         _ -> new RecordedRevert(entry.field("vm"), new HashMap<>()))
                                 .stageTimes()
                                 .put(entry.field("stage"), entry.at());
+                case "previous-release" -> includesPreviousRelease = true;
                 case "blind" -> unprobedVms.add(entry.field("vm"));
                 case "who-has" ->
                         arpProbes
@@ -289,6 +302,7 @@ record ChaosHistory(
                     unprobedVms,
                     List.copyOf(stalls),
                     List.copyOf(reverts.values()),
+                    includesPreviousRelease,
                     startedAt,
                     endedAt);
         }

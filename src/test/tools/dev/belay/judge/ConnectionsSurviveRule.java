@@ -7,7 +7,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Checks that clients stay connected to a protected VM while at most one node is faulty.
+ * Checks that clients stay connected to a protected VM while at most one node, or the cluster
+ * switch, is faulty.
  *
  * <p>The VM's protection level determines which faults it must survive. Every level covers {@link
  * #ALWAYS_SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the
@@ -22,12 +23,18 @@ final class ConnectionsSurviveRule implements HistoryRule {
     private static final Set<String> ALWAYS_SURVIVABLE_FAULTS =
             Set.of(
                     "node-killed",
+                    "node-hung",
+                    "disk-slow",
+                    "wire-congested",
                     "maintained",
                     "update",
                     "remove",
                     "cut-between",
                     "wire-slow",
                     "wire-loses");
+
+    /** These faults can stall the guests of a server for longer than a client waits. */
+    private static final Set<String> STALLING_FAULTS = Set.of("node-hung", "disk-slow");
 
     private static final String NAME = "connections survive covered failures";
 
@@ -56,6 +63,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
                 history.latestSample(request.vm(), request.sentAt())
                         .filter(VmStatusSample::isProtected);
         if (protectedSample.isEmpty()
+                || isExpectedTimeout(history, protectedSample.get(), loss)
                 || history.wasTestHostStalled(protectedSample.get().at(), loss.at())) {
             return Optional.empty();
         }
@@ -75,9 +83,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
                                                 protectedSample.get().level(),
                                                 faults.isEmpty()
                                                         ? "no active fault"
-                                                        : faults.getFirst().kind()
-                                                                + " on "
-                                                                + faults.getFirst().nodes())))
+                                                        : faults.getFirst().describe())))
                 : Optional.empty();
     }
 
@@ -86,7 +92,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
         long faultyNodeCount =
                 faults.stream()
                         .filter(fault -> fault.directlyAffectedVms().isEmpty())
-                        .filter(fault -> !isRoutineOperation(fault))
+                        .filter(fault -> !fault.isRoutine())
                         .flatMap(fault -> fault.nodes().stream())
                         .distinct()
                         .count();
@@ -101,22 +107,32 @@ final class ConnectionsSurviveRule implements HistoryRule {
                         .anyMatch(fault ->
                                 fault.directlyAffectedVms().contains(sample.vm())
                                         && !harmlessKinds.contains(fault.kind()));
+        // A slow mirror or secondary is dropped, and then cannot take over.
+        boolean keepsSecondCopy = faults.stream().noneMatch(RecordedFault::isSlowdown);
+        boolean isSwitchOff = faults.stream().anyMatch(RecordedFault::isSwitchOutage);
         return !vmWasDisrupted
-                && faultyNodeCount <= 1
-                && (sample.level().equals("SYSTEM")
-                        || faults.stream()
-                                .allMatch(fault ->
-                                        isSurvivableAtAnyLevel(fault, sample)
-                                                || (sample.level().equals("COMPONENT")
-                                                        && fault.kind().startsWith("disk-"))));
+                && faultyNodeCount <= (isSwitchOff ? 0 : 1)
+                && faults.stream()
+                        .allMatch(fault ->
+                                isSurvivableAtAnyLevel(fault, sample)
+                                        || (keepsSecondCopy && sample.levelCovers(fault)));
     }
 
-    private static boolean isRoutineOperation(RecordedFault fault) {
-        return fault.kind().startsWith("clock-") || Set.of("load", "join").contains(fault.kind());
+    /** Returns whether the client gave up on a guest that was allowed to keep it waiting. */
+    private static boolean isExpectedTimeout(
+            ChaosHistory history, VmStatusSample sample, ConnectionLoss loss) {
+        long since = sample.at() - RecordedFault.AFTERMATH.toNanos();
+        return loss.reason().contains("timed out")
+                && history.faults().stream()
+                        .filter(fault -> fault.overlaps(since, loss.at()))
+                        .anyMatch(fault ->
+                                fault.isSwitchOutage()
+                                        || (STALLING_FAULTS.contains(fault.kind())
+                                                && fault.nodes().contains(sample.server())));
     }
 
     private static boolean isSurvivableAtAnyLevel(RecordedFault fault, VmStatusSample sample) {
-        return isRoutineOperation(fault)
+        return fault.isRoutine()
                 || !fault.directlyAffectedVms().isEmpty()
                 || !fault.nodes().contains(sample.server())
                 || fault.kind().startsWith("uplink-")

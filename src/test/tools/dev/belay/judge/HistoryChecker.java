@@ -22,6 +22,7 @@ public final class HistoryChecker {
                     new RepliesMatchRule(),
                     new NoLostWritesRule(),
                     new ConnectionsSurviveRule(),
+                    new NoNeedlessRebootRule(),
                     new ProtectionRestoredRule());
 
     private HistoryChecker() {}

@@ -30,7 +30,7 @@ final class ProtectionRestoredRule implements HistoryRule {
 
     private record FaultFreePeriod(Span span, List<String> precedingFaultKinds) {
         long timeoutNanos() {
-            return (precedingFaultKinds.stream().anyMatch(kind -> kind.startsWith("cut"))
+            return (precedingFaultKinds.stream().anyMatch(kind -> kind.matches("cut.*|switch-off"))
                             ? RECOVERY_TIMEOUT_AFTER_CUT
                             : RECOVERY_TIMEOUT)
                     .toNanos();
@@ -43,6 +43,8 @@ final class ProtectionRestoredRule implements HistoryRule {
         for (var period : faultFreePeriods(history)) {
             long start = period.span().from();
             long deadline = start + period.timeoutNanos();
+            deadline = Math.max(deadline, slowPeerDeadline(history, start));
+            var timeout = Duration.ofNanos(deadline - start);
             deadline += STALL_FACTOR * history.stalledNanos(start, deadline);
             if (period.span().to() < deadline + MIN_STABLE_TIME.toNanos()) {
                 continue;
@@ -57,14 +59,25 @@ final class ProtectionRestoredRule implements HistoryRule {
                                     "not protected for %d consecutive seconds within %d s after %s"
                                             .formatted(
                                                     MIN_STABLE_TIME.toSeconds(),
-                                                    Duration.ofNanos(period.timeoutNanos())
-                                                            .toSeconds(),
+                                                    timeout.toSeconds(),
                                                     String.join(
                                                             ", ", period.precedingFaultKinds()))));
                 }
             }
         }
         return violations;
+    }
+
+    /**
+     * Returns the time by which all peers that were dropped for being slow must be back. They first
+     * have to pass probes, which continue during later faults.
+     */
+    private static long slowPeerDeadline(ChaosHistory history, long now) {
+        return history.faults().stream()
+                .filter(fault -> fault.isSlowdown() && fault.repairedAt() <= now)
+                .mapToLong(fault -> fault.repairedAt() + RECOVERY_TIMEOUT_AFTER_CUT.toNanos())
+                .max()
+                .orElse(now);
     }
 
     /** Returns the period after each group of overlapping faults. */

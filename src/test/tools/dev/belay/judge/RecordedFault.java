@@ -1,5 +1,6 @@
 package dev.belay.judge;
 
+import java.time.Duration;
 import java.util.List;
 
 /**
@@ -21,6 +22,9 @@ record RecordedFault(
         boolean refused) {
     static final long NEVER = Long.MAX_VALUE;
 
+    /** A fault can take effect this long after its repair, for example as a node restart. */
+    static final Duration AFTERMATH = Duration.ofSeconds(10);
+
     /**
      * Returns whether this fault or command counts toward test coverage. A fault counts only if it
      * was injected. A command for a VM counts even if it was refused, because refusal is a valid
@@ -28,6 +32,32 @@ record RecordedFault(
      */
     boolean countsAsTested() {
         return !refused || !directlyAffectedVms.isEmpty();
+    }
+
+    /** Returns whether this is part of normal operation, and so does not count as a failure. */
+    boolean isRoutine() {
+        return kind.startsWith("clock-") || kind.equals("load") || kind.equals("join");
+    }
+
+    /** Returns whether a disk or link is slow, for which a mirror or secondary may be dropped. */
+    boolean isSlowdown() {
+        return kind.startsWith("wire-") || kind.equals("disk-slow");
+    }
+
+    boolean isLinkFault() {
+        return kind.startsWith("wire-") || kind.startsWith("cut");
+    }
+
+    boolean isSwitchOutage() {
+        return kind.equals("switch-off");
+    }
+
+    boolean isNodeProcessFault() {
+        return kind.equals("node-killed") || kind.equals("node-hung");
+    }
+
+    String describe() {
+        return nodes.isEmpty() ? kind : kind + " on " + nodes;
     }
 
     RecordedFault withRepairTime(long at) {

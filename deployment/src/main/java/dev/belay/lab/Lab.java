@@ -351,6 +351,11 @@ public final class Lab implements AutoCloseable {
         faults().pauseJvm(node);
     }
 
+    /** Undoes {@link #pauseNodeProcess}, if that is still in effect. */
+    public void resumeNodeProcess(String node) {
+        faults().resumeHungJvm(node);
+    }
+
     /** Undoes {@link #pause} or {@link #pauseNodeProcess}. */
     public void resume(String node) {
         faults().resume(node);

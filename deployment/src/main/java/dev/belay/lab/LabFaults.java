@@ -121,7 +121,7 @@ record LabFaults(LabHandle lab) {
      * Undoes {@link #pauseJvm}, and returns whether it was in effect. Guests that their watchdogs
      * have paused in the meantime stay paused.
      */
-    private boolean resumeHungJvm(String node) {
+    boolean resumeHungJvm(String node) {
         var hungJvm = lab.hungJvmPid(node);
         hungJvm.ifPresent(pid -> lab.processes(node).resume(pid));
         return hungJvm.isPresent();
@@ -222,6 +222,7 @@ record LabFaults(LabHandle lab) {
                 if (lab.processes(node).namespaceExists()) {
                     // A leftover namespace means that the fence agent powered the node off. The
                     // agent does not drop unflushed writes, so drop them now.
+                    new ComponentFaultInjector(lab).suspendForPowerCut(node);
                     new ComponentFaultInjector(lab).dropUnflushedWrites(node);
                 }
                 var bootedState =
