@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
@@ -41,6 +42,7 @@ record ClusterStatusReader(
         NodeVersions versions,
         PeerClockMonitor peerClocks,
         ApiExposureTracker apiExposure,
+        RunningReplicaCheck replicaCheck,
         FenceAgentMonitor fenceAgentMonitor,
         StatusSources statusSources)
         implements ClusterReader {
@@ -147,7 +149,9 @@ record ClusterStatusReader(
 
     @Override
     public ClusterView view() {
-        return model.displayView().withQuorum(quorumStatus());
+        return model.displayView()
+                .withQuorum(quorumStatus())
+                .withUnconfirmedReplicas(replicaCheck.unconfirmedReplicas());
     }
 
     private QuorumStatus quorumStatus() {

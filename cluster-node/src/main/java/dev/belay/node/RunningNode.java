@@ -1,5 +1,8 @@
 package dev.belay.node;
 
+import dev.belay.cluster.liveness.RunningReplicaCheck;
+import dev.belay.replica.ReplicaStatus;
+import dev.belay.model.ReplicaId;
 import static java.util.stream.Collectors.toMap;
 
 import dev.belay.cluster.ClusterModel;
@@ -148,6 +151,8 @@ public final class RunningNode {
                         disarmCountdown);
         serverServices.ifPresent(services ->
                 livenessPort.setQemuBuilds(services.hypervisor().inspector().qemuBuilds()));
+        serverServices.ifPresent(
+                services -> RunningReplicaCheck.answerOn(livenessPort, () -> runningReplicaIds(services)));
         var endpoint = settings.httpEndpoint();
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
@@ -187,6 +192,13 @@ public final class RunningNode {
      *
      * @param disarmCountdown tracks how much longer automatic failover is suspended
      */
+    private static List<ReplicaId> runningReplicaIds(ServerServices services) {
+        return services.hypervisor().replicas().runningReplicas().stream()
+                .filter(ReplicaStatus::running)
+                .map(ReplicaStatus::replicaId)
+                .toList();
+    }
+
     private static LivenessPort openLivenessPort(
             NodeSettings settings,
             Optional<LeaseRenewer> leaseRenewer,
@@ -498,6 +510,13 @@ public final class RunningNode {
                 });
         var leaseRenewer = serverServices.map(ServerServices::leaseRenewer);
         var statusSources = new StatusSources();
+        var replicaCheck =
+                new RunningReplicaCheck(
+                        settings.nodeDirectory(),
+                        settings.livenessPorts().node(),
+                        model,
+                        () -> journal.isCurrent() && startup.isCaughtUp());
+        taskStarter.accept(replicaCheck.createTask());
         var statusReader =
                 new ClusterStatusReader(
                         settings,
@@ -508,6 +527,7 @@ public final class RunningNode {
                         actors.versions(),
                         peerClocks,
                         apiExposure,
+                        replicaCheck,
                         fenceAgentMonitor,
                         statusSources);
         var admin =

@@ -1,5 +1,7 @@
 package dev.belay.decision.cluster;
 
+import dev.belay.model.ReplicaId;
+import java.util.Set;
 import dev.belay.decision.Component;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.server.ServerState;
@@ -21,13 +23,15 @@ import java.util.Optional;
  * reachability of the servers. It guides placement, but may be stale and is never proof that a
  * server has stopped.
  *
- * <p>The shortages, estimates and quorum are filled in only for reports to users.
+ * <p>The shortages, estimates, quorum and unconfirmed replicas are filled in only for reports to users.
  *
  * @param disarmPeriod present while automatic failover is disabled
  * @param memoryClaims the memory needs of VMs that are waiting, or about to wait, for a server
  * @param shortages the VMs that would not fit elsewhere if all VMs of their server had to fail over
  * @param relatedVms the VMs that should be running and that affect the placement or start of other
  *     VMs
+ * @param unconfirmedReplicas replicas that are recorded as running, but may have been killed while
+ *     their server could not record that
  */
 public record ClusterView(
         List<ServerView> servers,
@@ -36,7 +40,8 @@ public record ClusterView(
         Map<VmName, Shortage> shortages,
         ProgressEstimates estimates,
         QuorumStatus quorum,
-        Map<VmName, RelatedVm> relatedVms) {
+        Map<VmName, RelatedVm> relatedVms,
+        Set<ReplicaId> unconfirmedReplicas) {
     public static final ClusterView EMPTY = new ClusterView(List.of());
 
     public ClusterView {
@@ -44,6 +49,7 @@ public record ClusterView(
         memoryClaims = List.copyOf(memoryClaims);
         shortages = Map.copyOf(shortages);
         relatedVms = Map.copyOf(relatedVms);
+        unconfirmedReplicas = Set.copyOf(unconfirmedReplicas);
     }
 
     public ClusterView(
@@ -57,7 +63,8 @@ public record ClusterView(
                 Map.of(),
                 ProgressEstimates.NONE,
                 QuorumStatus.UNKNOWN,
-                Map.of());
+                Map.of(),
+                Set.of());
     }
 
     public ClusterView(List<ServerView> servers) {
@@ -66,17 +73,17 @@ public record ClusterView(
 
     public ClusterView withShortages(Map<VmName, Shortage> newShortages) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, newShortages, estimates, quorum, relatedVms);
+                servers, disarmPeriod, memoryClaims, newShortages, estimates, quorum, relatedVms, unconfirmedReplicas);
     }
 
     public ClusterView withEstimates(ProgressEstimates newEstimates) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, newEstimates, quorum, relatedVms);
+                servers, disarmPeriod, memoryClaims, shortages, newEstimates, quorum, relatedVms, unconfirmedReplicas);
     }
 
     public ClusterView withQuorum(QuorumStatus newQuorum) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, estimates, newQuorum, relatedVms);
+                servers, disarmPeriod, memoryClaims, shortages, estimates, newQuorum, relatedVms, unconfirmedReplicas);
     }
 
     /** Returns a copy in which the server of the same name is replaced. */
@@ -91,12 +98,17 @@ public record ClusterView(
                 shortages,
                 estimates,
                 quorum,
-                relatedVms);
+                relatedVms, unconfirmedReplicas);
+    }
+
+    public ClusterView withUnconfirmedReplicas(Set<ReplicaId> replicas) {
+        return new ClusterView(
+                servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, relatedVms, replicas);
     }
 
     public ClusterView withFailoverEnabled() {
         return new ClusterView(
-                servers, Optional.empty(), memoryClaims, shortages, estimates, quorum, relatedVms);
+                servers, Optional.empty(), memoryClaims, shortages, estimates, quorum, relatedVms, unconfirmedReplicas);
     }
 
     /** Keeps only the memory claims of VMs that are waiting for their dependencies to start. */
@@ -108,12 +120,12 @@ public record ClusterView(
                 shortages,
                 estimates,
                 quorum,
-                relatedVms);
+                relatedVms, unconfirmedReplicas);
     }
 
     public ClusterView withRelatedVms(Map<VmName, RelatedVm> vms) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms);
+                servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms, unconfirmedReplicas);
     }
 
     public ClusterView withVmBootingOn(VmName vm, ServerName server) {

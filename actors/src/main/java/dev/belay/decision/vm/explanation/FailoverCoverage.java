@@ -43,8 +43,12 @@ final class FailoverCoverage {
                 .isPresent()) {
             return Optional.of("has since restarted");
         }
-        return server.filter(serverView -> !serverView.acceptsWork())
-                .map(_ -> "is not responding to this node");
+        if (server.filter(serverView -> !serverView.acceptsWork()).isPresent()) {
+            return Optional.of("is not responding to this node");
+        }
+        return view.unconfirmedReplicas().contains(replicaId)
+                ? Optional.of("has not confirmed this since contact or quorum was lost")
+                : Optional.empty();
     }
 
     /**

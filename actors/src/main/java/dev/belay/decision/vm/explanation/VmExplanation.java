@@ -127,8 +127,8 @@ public final class VmExplanation {
     }
 
     /**
-     * Returns whether the VM is recorded as running on a server that is unresponsive or has
-     * restarted.
+     * Returns whether the VM is recorded as running on a server that is unresponsive, has
+     * restarted, or has not confirmed the VM since an outage.
      */
     public static boolean isStatusStale(VmState state, ClusterView view) {
         return switch (state) {
@@ -441,7 +441,9 @@ public final class VmExplanation {
             Running state, ServerName server, ClusterView view) {
         var serverView = view.server(server);
         if (serverView.filter(ClusterView.ServerView::acceptsWork).isPresent()) {
-            return " The VM will start again once that is confirmed.";
+            return view.unconfirmedReplicas().contains(state.replicaId())
+                    ? " If the VM was paused or killed, it resumes or restarts once there is quorum."
+                    : " The VM will start again once that is confirmed.";
         }
         if (serverView.filter(ClusterView.ServerView::fencingSuspended).isPresent()) {
             return " " + ServerExplanation.fencingSuspendedMessage(server) + ".";
