@@ -136,12 +136,9 @@ class ProcessLossTest {
         cluster.awaitNewerEpoch("orphan", initialEpoch, guest);
 
         cluster.assertFailedOverAfterNodeCrash("orphan", guest, server);
-        // The failover report's wording depends on a race: QEMU's watchdog process may exit before
-        // or after the cluster stops waiting for the node.
+        assertThat(cluster.epoch("orphan")).as("no start failed").isEqualTo(initialEpoch + 1);
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("orphan")))
-                .anyMatch(step ->
-                        step.contains("watchdogs accept connections")
-                                || step.contains("no Belay processes"));
+                .anyMatch(step -> step.contains("watchdogs accept connections"));
         cluster.lab().start(server);
         cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
         cluster.deleteVm("orphan");

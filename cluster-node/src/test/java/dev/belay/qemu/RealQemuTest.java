@@ -262,11 +262,12 @@ class RealQemuTest {
     }
 
     /**
-     * If the guest were only paused, it would keep the disk's lock, and the VM could not start
+     * If the guest stayed paused, it would keep the disk's lock, and the VM could not start
      * anywhere else.
      */
     @Test
-    void guestWithSharedDiskIsKilledOnLeaseExpiry() throws Exception {
+    void guestWithSharedDiskIsKilledAfterPauseLimit() throws Exception {
+        reopenLabWithLease(SHORT_LEASE);
         var image = createSharedImage();
         startGuest(
                 "web",
@@ -279,6 +280,8 @@ class RealQemuTest {
             event = lab.nextEvent(TIMEOUT);
         }
         printElapsed("time from last lease renewal to Exited event", startNanos);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
+                .isGreaterThan(lab.settings.sharedDiskPause());
         assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.LEASE);
         assertThat(lab.events).noneMatch(ReplicaEvent.Exited.class::isInstance);
     }

@@ -49,6 +49,9 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
             var contract = new ReplicasContract(lab, createSpec(lab, args[0]), leaseDuration);
             contract.repeatedStartIsIgnored();
             contract.restartedNodeReattaches();
+            if (!contract.spec().runsOnXen()) {
+                contract.guestPausesUntilNextLease();
+            }
             contract.newEpochTerminatesOldReplica();
             contract.guestStopsAtLeaseExpiryEvenIfNodeIsDown();
             contract.startFailsWithoutLease();
@@ -128,6 +131,21 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
         assertThat(lab.events).isEmpty();
     }
 
+    private void guestPausesUntilNextLease() throws Exception {
+        var bootId = lab.bootId(0);
+        lab.stopRenewingLease();
+        awaitLeaseExpiry();
+        lab.resumeRenewingLease();
+        lab.awaitEcho(0);
+        assertThat(lab.bootId(0)).isEqualTo(bootId);
+        assertThat(lab.events).isEmpty();
+    }
+
+    private void awaitLeaseExpiry() {
+        long deadline = System.nanoTime() + leaseDuration.toNanos();
+        assertThat(Await.until(TIMEOUT, 20, () -> System.nanoTime() > deadline)).isTrue();
+    }
+
     private void newEpochTerminatesOldReplica() throws Exception {
         var bootId = lab.bootId(0);
         startAndAppendLine(2, "2");
@@ -138,13 +156,19 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
     private void guestStopsAtLeaseExpiryEvenIfNodeIsDown() throws Exception {
         lab.stopRenewingLease();
         lab.hypervisor().close();
-        long deadline = System.nanoTime() + leaseDuration.toNanos();
-        assertThat(Await.until(TIMEOUT, 20, () -> System.nanoTime() > deadline)).isTrue();
+        awaitLeaseExpiry();
         var disk = lab.dir.resolve("data.raw");
         var lastModified = Files.getLastModifiedTime(disk);
         assertThatThrownBy(() -> lab.sendToGuest(0, 8, "too late", Duration.ofSeconds(5)))
                 .isInstanceOf(IOException.class);
         assertThat(Files.getLastModifiedTime(disk)).isEqualTo(lastModified);
+        if (!spec.runsOnXen()) {
+            // The watchdogs end the pause on their own, which releases the disk lock.
+            Await.until(
+                    TIMEOUT,
+                    100,
+                    () -> ReplicaCleaner.findProcessesUsing(lab.settings.runDir()).isEmpty());
+        }
         assertThat(ReplicaCleaner.findProcessesUsing(lab.settings.runDir())).isEmpty();
         if (spec.runsOnXen()) {
             assertThat(XenHost.guestState(Integer.parseInt(Virsh.local().query("domid", "web"))))
