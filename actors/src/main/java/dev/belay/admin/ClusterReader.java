@@ -1,5 +1,7 @@
 package dev.belay.admin;
 
+import dev.belay.decision.vm.state.OutdatedCopies;
+import dev.belay.model.VmName;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.cluster.ClusterState;
@@ -17,6 +19,10 @@ import java.util.Optional;
 public interface ClusterReader {
     /** Returns all VMs, sorted by name. */
     List<VmState.Present> vms();
+
+    default OutdatedCopies outdatedCopies(VmName vm) {
+        return OutdatedCopies.NONE;
+    }
 
     List<NodeInfo> nodes();
 

@@ -2,6 +2,7 @@ package dev.belay.cluster;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
@@ -86,6 +87,7 @@ public final class ClusterModel implements AutoCloseable {
     /** The start times of recently started VMs. */
     private final Map<VmName, Instant> bootingVms = new ConcurrentHashMap<>();
 
+    private final Map<VmName, OutdatedCopies> outdatedCopies = new ConcurrentHashMap<>();
     private final BackupHistory backupHistory = new BackupHistory();
     private final Singletons singletons = new Singletons();
     private final Semaphore appendSignal = new Semaphore(1);
@@ -189,6 +191,7 @@ public final class ClusterModel implements AutoCloseable {
                     }
                     var before = vm(name);
                     var after = VmEventHandler.apply(before, event);
+                    outdatedCopies.put(name, outdatedCopies(name).after(before, event, after));
                     storeVm(name, after);
                     backupHistory.applyVmTransition(before, event, after);
                 }
@@ -425,6 +428,10 @@ public final class ClusterModel implements AutoCloseable {
                                 .tokenExpiryConcern(entry.getKey().credential().name(), now)
                                 .stream())
                 .toList();
+    }
+
+    public OutdatedCopies outdatedCopies(VmName vm) {
+        return outdatedCopies.getOrDefault(vm, OutdatedCopies.NONE);
     }
 
     public BackupHistory backupHistory() {

@@ -81,6 +81,17 @@ public sealed interface VmInput {
     record StartFromCd(String drive) implements Request {}
 
     /**
+     * Starts the VM from an outdated disk copy, which the sender has found to be complete.
+     *
+     * @param firstEpoch the epoch in which that copy was created
+     * @param baseEpoch the VM's epoch before the copy was checked
+     * @param baseSpec the VM's spec before the copy was checked
+     */
+    record StartFromOutdatedCopy(
+            ServerName server, Epoch firstEpoch, Epoch baseEpoch, VmSpec baseSpec)
+            implements Request {}
+
+    /**
      * Stops the VM.
      *
      * @param kill whether to power off without a graceful guest shutdown

@@ -1,5 +1,6 @@
 package dev.belay.replica;
 
+import dev.belay.decision.DiskHistory;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
@@ -44,6 +45,9 @@ public interface ServerInspector {
 
     /** Lists the files of mirrored disks on this server, including orphaned disks. */
     CompletionStage<List<DiskFile>> diskFiles();
+
+    /** Checks whether the VM could start from this server's copy of its mirrored disks. */
+    CompletionStage<DiskCopyStatus> inspectDiskCopy(VmName vm, DiskHistory history);
 
     /**
      * Deletes a disk file permanently. The operation fails if the file is in use, and succeeds if

@@ -1,5 +1,7 @@
 package dev.belay.server;
 
+import dev.belay.replica.DiskCopyStatus;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -91,6 +93,19 @@ public final class ServerQueryHandler {
     }
 
     public record DisksListed(List<DiskFile> files) implements Response {}
+
+    public record InspectDiskCopy(
+            VmName vm, DiskHistory history, ActorRef<DiskCopyInspected> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            context.inspector()
+                    .inspectDiskCopy(vm, history)
+                    .thenAccept(status -> replyTo.tell(new DiskCopyInspected(status)));
+        }
+    }
+
+    public record DiskCopyInspected(DiskCopyStatus status) implements Response {}
 
     /** Permanently deletes an orphaned disk file at an operator's request. */
     public record RemoveDisk(DiskFile file, ActorRef<RemovalResult> replyTo)

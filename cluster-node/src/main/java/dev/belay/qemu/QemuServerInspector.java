@@ -1,5 +1,8 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.disk.DiskCopyInspection;
+import dev.belay.replica.DiskCopyStatus;
+import dev.belay.decision.DiskHistory;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
@@ -218,6 +221,13 @@ final class QemuServerInspector implements ServerInspector {
                         && context.configuredInstallation().hasAllExecutables()
                 ? List.of()
                 : context.configuredInstallation().prerequisiteMessages();
+    }
+
+    @Override
+    public CompletionStage<DiskCopyStatus> inspectDiskCopy(VmName vm, DiskHistory history) {
+        return VmWorkQueue.runInBackground(
+                "inspect the disks of " + vm,
+                () -> DiskCopyInspection.inspect(context.diskCopies().paths(), vm, history));
     }
 
     @Override

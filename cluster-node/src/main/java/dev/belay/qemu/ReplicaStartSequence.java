@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.disk.DiskCopyPaths;
+import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
@@ -409,10 +411,14 @@ final class ReplicaStartSequence {
 
     /**
      * Exports a {@link FlushCounter} and disk checksums, so that the primary can copy only the
-     * blocks that differ.
+     * blocks that differ. Also exports the list of {@link IntactDisks}.
      */
     private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose)
             throws IOException {
+        if (replica.spec().isMirrored()) {
+            IntactDisks.prepareExport(new DiskCopyPaths(settings), replica.spec().name(), clusterVersion)
+                    .ifPresent(file -> exporterQmp.exportFile(IntactDisks.EXPORT_NAME, file));
+        }
         FlushCounter.export(settings, replica, exporterQmp, clusterVersion);
         ChecksumProvider.offerForSync(settings, replica, exporterQmp, purpose);
     }

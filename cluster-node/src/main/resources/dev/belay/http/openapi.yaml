@@ -163,6 +163,7 @@ paths:
       summary: Start a VM
       parameters:
         - {name: bootFrom, in: query, description: Boot once from the ISO in this CD drive. The VM must be stopped, schema: {type: string}}
+        - {name: fromOutdatedCopy, in: query, description: 'Start from the outdated disk copy on this server, and lose the later writes. The other copies are set aside. See listOutdatedCopies', schema: {type: string}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -170,6 +171,21 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
         '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/outdated-copies:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: listOutdatedCopies
+      x-role: viewer
+      summary: 'List the outdated disk copies, and what a start from each would lose'
+      responses:
+        '200': {description: The copies, content: {application/json: {schema: {$ref: '#/components/schemas/OutdatedCopies'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/stop:
@@ -2141,6 +2157,20 @@ components:
         name: {type: string}
         image: {type: string, nullable: true, description: Null if the drive is empty}
         slot: {type: integer, format: int32, description: Present only if it does not follow from the position in the list}
+    OutdatedCopies:
+      type: object
+      required: [refusal, copies]
+      properties:
+        refusal: {type: string, nullable: true, description: Why the VM cannot start from any outdated copy now}
+        copies: {type: array, items: {$ref: '#/components/schemas/OutdatedCopy'}, description: Newest first}
+    OutdatedCopy:
+      type: object
+      required: [server, outdatedSince, usable, explanation]
+      properties:
+        server: {type: string}
+        outdatedSince: {type: string, format: date-time, nullable: true, description: When the copy fell behind. Null if unknown}
+        usable: {type: boolean}
+        explanation: {type: string, description: 'What a start from this copy would lose, or why it is impossible'}
     DiskFiles:
       type: object
       required: [disks, silent]

@@ -1,5 +1,7 @@
 package dev.belay.http;
 
+import dev.belay.replica.DiskCopyStatus;
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -878,6 +880,11 @@ public final class FakeCluster
     }
 
     @Override
+    public OutdatedCopies outdatedCopies(VmName vm) {
+        return OutdatedCopies.NONE;
+    }
+
+    @Override
     public List<Concern> localNotices() {
         return List.of();
     }
@@ -968,6 +975,8 @@ public final class FakeCluster
                                     eligibilityWarnings,
                                     detectedFormats.getOrDefault(
                                             server, formatsFromFileNames(spec)));
+                    case ServerQueryHandler.InspectDiskCopy _ ->
+                            new ServerQueryHandler.DiskCopyInspected(DiskCopyStatus.MISSING);
                     case ServerQueryHandler.ListDisks _ when isAlpha ->
                             new ServerQueryHandler.DisksListed(List.copyOf(diskFiles));
                     case ServerQueryHandler.RemoveDisk(var file, _) ->

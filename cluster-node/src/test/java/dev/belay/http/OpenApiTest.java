@@ -2,6 +2,7 @@ package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.feature.vm.OutdatedCopiesView;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.admin.Readiness;
@@ -161,6 +162,8 @@ class OpenApiTest {
                 Arguments.of("Placement", Placement.class),
                 Arguments.of("Disk", DiskSpec.class),
                 Arguments.of("DiskFiles", DiskResource.DiskListView.class),
+                Arguments.of("OutdatedCopies", OutdatedCopiesView.class),
+                Arguments.of("OutdatedCopy", OutdatedCopiesView.Copy.class),
                 Arguments.of("DiskFile", DiskFileView.class),
                 Arguments.of("BackupPlan", BackupPlanResource.BackupPlanView.class),
                 Arguments.of("BackupTry", BackupPlan.BackupAttempt.class),

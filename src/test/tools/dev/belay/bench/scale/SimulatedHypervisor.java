@@ -1,5 +1,6 @@
 package dev.belay.bench.scale;
 
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
@@ -86,6 +87,11 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     @Override
     public CompletionStage<List<String>> recheckEligibility(VmSpec spec) {
         return CompletableFuture.completedFuture(List.of());
+    }
+
+    @Override
+    public CompletionStage<DiskCopyStatus> inspectDiskCopy(VmName vm, DiskHistory history) {
+        return CompletableFuture.completedFuture(DiskCopyStatus.MISSING);
     }
 
     @Override

@@ -250,23 +250,24 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "<drive>",
                             description = "Boot once from the ISO in this CD drive")
                     Optional<String> bootDrive,
+            @Mixin OutdatedCopyOptions outdatedCopy,
             @Mixin WaitOptions waitOptions) {
-        var query = bootDrive.map(name -> "?bootFrom=" + ApiPaths.encode(name)).orElse("");
-        return connection.run(session ->
-                selection.sendToEach(
-                        session,
-                        name ->
-                                session.client()
-                                        .sendWithoutBody(
-                                                "POST", ApiPaths.vm(name) + "/start" + query),
-                        (name, response) ->
-                                VmOutput.printStatus(
-                                        session,
-                                        waitOptions.awaitState(
-                                                VmStatus.RUNNING_STATES,
-                                                session,
-                                                name,
-                                                response))));
+        var bootQuery = bootDrive.map(name -> "?bootFrom=" + ApiPaths.encode(name)).orElse("");
+        return connection.run(session -> {
+            boolean usesOutdatedCopy = outdatedCopy.validate(selection, bootDrive.isPresent());
+            selection.sendToEach(
+                    session,
+                    name -> {
+                        var query = usesOutdatedCopy ? outdatedCopy.confirm(session, name) : bootQuery;
+                        return session.client()
+                                .sendWithoutBody("POST", ApiPaths.vm(name) + "/start" + query);
+                    },
+                    (name, response) ->
+                            VmOutput.printStatus(
+                                    session,
+                                    waitOptions.awaitState(
+                                            VmStatus.RUNNING_STATES, session, name, response)));
+        });
     }
 
     @Command(

@@ -21,6 +21,10 @@ final class VmSelection {
             description = "All VMs in the cluster, including any that were already stopped")
     private boolean allVms;
 
+    boolean isSingleVm() {
+        return !allVms && names.size() == 1;
+    }
+
     interface RequestSender {
         Response send(String vm) throws InterruptedException;
     }

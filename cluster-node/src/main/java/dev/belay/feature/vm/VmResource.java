@@ -135,6 +135,9 @@ public final class VmResource {
                 "readConsole",
                 (vm, request) -> resourceFor.apply(request).readConsole(vm, request));
         routes.onWithPathParameter(
+                "listOutdatedCopies",
+                (vm, request) -> resourceFor.apply(request).listOutdatedCopies(vm, request));
+        routes.onWithPathParameter(
                 "listFailovers",
                 (vm, request) -> resourceFor.apply(request).listFailovers(vm, request));
     }
@@ -267,12 +270,32 @@ public final class VmResource {
         return changeHandler.apply(lookup.state(), desiredSpec);
     }
 
+    private HttpResponse listOutdatedCopies(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return Responses.json(200, surveyCopies(name).toView());
+    }
+
+    private OutdatedCopySurvey surveyCopies(String name) {
+        var lookup = lookUpExisting(parseName(name));
+        if (!lookup.isUpToDate()) {
+            throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
+        }
+        return OutdatedCopySurvey.take(lookup.state(), reader, queries.serverQueries());
+    }
+
     private HttpResponse start(String name, HttpRequest request) {
-        var driveName =
-                QueryParameters.parseAndValidate(request, "bootFrom")
-                        .text("bootFrom")
-                        .map(QueryParameters::toDisplayText);
+        var query = QueryParameters.parseAndValidate(request, "bootFrom", "fromOutdatedCopy");
+        var driveName = query.text("bootFrom").map(QueryParameters::toDisplayText);
+        var copyServer = query.text("fromOutdatedCopy");
+        if (driveName.isPresent() && copyServer.isPresent()) {
+            throw ProblemException.invalidParameter(
+                    "'bootFrom' and 'fromOutdatedCopy' cannot be combined." + NOTHING_CHANGED,
+                    "Specify only one of them.");
+        }
         rejectIfDiskIsInUse(parseName(name));
+        if (copyServer.isPresent()) {
+            return submitAndRespond(name, surveyCopies(name).requestFor(copyServer.get()));
+        }
         return submitAndRespond(
                 name,
                 driveName.isPresent()
@@ -410,6 +433,7 @@ public final class VmResource {
                         !(request instanceof VmInput.Delete
                                 || request instanceof VmInput.Revert
                                 || request instanceof VmInput.UndoRevert
+                                || request instanceof VmInput.StartFromOutdatedCopy
                                 || request instanceof VmInput.Switchover));
         return replyAwaiter.await(
                 requestInfo,
@@ -435,6 +459,9 @@ public final class VmResource {
                             case VmInput.SetProtectionLevel(var level) ->
                                     present.spec().level() == level;
                             case VmInput.ChangeSpec(var spec, _) -> present.spec().equals(spec);
+                            case VmInput.StartFromOutdatedCopy start ->
+                                    present.vm().upToDateServers().contains(start.server())
+                                            && present.vm().diskHistory().predecessorEpoch().equals(start.baseEpoch());
                             case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
@@ -493,6 +520,8 @@ public final class VmResource {
                     "Retrying is safe: a VM that is already on the target server stays there";
             case VmInput.UndoRevert _ ->
                     "Do not retry without checking: a second undo switches back to the disks that the revert created";
+            case VmInput.StartFromOutdatedCopy _ ->
+                    "Retrying is safe: if the copy was chosen, the retry fails with 'conflict'";
             case VmInput.BeginDiskJob _ -> "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";

@@ -112,6 +112,7 @@ public final class DiskCopyInventory {
         try {
             var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
             var marker = DiskCopyMarkers.readMarker(directory);
+            var intactDisks = IntactDisks.in(directory);
             for (var diskName : DiskCopyPaths.diskNames(directory).stream().sorted().toList()) {
                 var copyFile = DiskCopyPaths.diskFile(directory, diskName);
                 files.add(
@@ -124,7 +125,7 @@ public final class DiskCopyInventory {
                                 mebibytes(Files.size(copyFile)),
                                 mebibytes(qemuImg.allocatedBytes(diskName, copyFile)),
                                 lastModified(copyFile),
-                                isComplete(marker, diskName)));
+                                isComplete(marker, diskName) || intactDisks.contains(diskName)));
             }
         } catch (IOException | HypervisorException e) {
             log.warn("Cannot scan {}", directory, e);

@@ -27,6 +27,7 @@ public final class DiskCopyPaths {
     static final String RESYNC_BASE_FILE = "base.json";
     private static final String UNUSED_DISKS_FILE = "unused.json";
     private static final String FLUSH_COUNTER_FILE = "flushes";
+    static final String INTACT_DISKS_FILE = "intact";
     static final String ROLLBACK_FILE = "was-set-back";
 
     private static final String COPY_SUFFIX = ".raw";
@@ -59,6 +60,11 @@ public final class DiskCopyPaths {
 
     static Path diskFile(Path directory, String disk) {
         return directory.resolve(disk + COPY_SUFFIX);
+    }
+
+    /** Returns the file that {@link IntactDisks} describes. */
+    public Path intactDisksFile(VmName vm) {
+        return directory(vm).resolve(INTACT_DISKS_FILE);
     }
 
     /** Returns the file that counts how often the primary has flushed these disks. */
@@ -272,6 +278,7 @@ public final class DiskCopyPaths {
         return Stream.of(
                         RESYNC_BASE_FILE,
                         FLUSH_COUNTER_FILE,
+                        INTACT_DISKS_FILE,
                         SYNCED_EPOCH_FILE,
                         UNUSED_DISKS_FILE,
                         ROLLBACK_FILE,

@@ -153,7 +153,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                                 AccessGrant.write(
                                         replica.files().checksumExchangeFile(diskIndex))));
         if (spec().isMirrored()) {
-            grants.add(AccessGrant.write(new DiskCopyPaths(settings).flushCounter(spec().name())));
+            var paths = new DiskCopyPaths(settings);
+            grants.add(AccessGrant.write(paths.flushCounter(spec().name())));
+            grants.add(AccessGrant.write(paths.intactDisksFile(spec().name())));
         }
         return grants;
     }

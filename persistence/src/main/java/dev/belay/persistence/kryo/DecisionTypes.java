@@ -281,6 +281,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(331, "vm.VmReverted/1", VmEvent.VmReverted.class, since(3));
         registry.persisted(332, "vm.DiskGrowthBegan/1", VmEvent.DiskGrowthBegan.class, since(3));
         registry.persisted(333, "vm.DiskGrowthEnded/1", VmEvent.DiskGrowthEnded.class, since(3));
+        registry.persisted(
+                920, "vm.OutdatedCopyChosen/1", VmEvent.OutdatedCopyChosen.class, since(4));
         registry.nested(830, DiskJob.class, since(4));
         registry.nested(831, DiskJob.Kind.class, since(4));
         registry.persisted(832, "vm.DiskJobBegan/1", VmEvent.DiskJobBegan.class, since(4));
@@ -420,6 +422,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(420, VmInput.Create.class);
         registry.nested(421, VmInput.Start.class);
         registry.nested(499, VmInput.StartFromCd.class, since(4));
+        registry.nested(921, VmInput.StartFromOutdatedCopy.class, since(4));
         registry.nested(422, VmInput.Stop.class);
         registry.nested(423, VmInput.Delete.class);
         registry.nested(424, VmInput.Reserved.class);

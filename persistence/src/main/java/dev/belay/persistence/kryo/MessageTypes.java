@@ -2,6 +2,7 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -140,6 +141,11 @@ public final class MessageTypes implements KryoTypes {
                 605, "node.ClockTold", ServerQueryHandler.ClockLagResponse.class, since(2));
         registry.message(560, "node.ListDisks", ServerQueryHandler.ListDisks.class);
         registry.message(561, "node.DisksListed", ServerQueryHandler.DisksListed.class);
+        registry.message(
+                922, "node.InspectDiskCopy", ServerQueryHandler.InspectDiskCopy.class, since(4));
+        registry.message(
+                923, "node.DiskCopyInspected", ServerQueryHandler.DiskCopyInspected.class, since(4));
+        registry.nested(924, DiskCopyStatus.class, since(4));
         registry.message(562, "node.RemoveDisk", ServerQueryHandler.RemoveDisk.class);
         registry.message(563, "node.DiskRemoved", ServerQueryHandler.RemovalResult.class);
         registry.nested(564, DiskFile.class);

@@ -649,6 +649,9 @@ class StoredTypesTest {
                 Map.entry(
                         "vm.RevertRequested/1",
                         new VmEvent.RevertRequested(TIMESTAMP, FORMAT_1_SPEC, true)),
+                Map.entry(
+                        "vm.OutdatedCopyChosen/1",
+                        new VmEvent.OutdatedCopyChosen(TIMESTAMP, BRAVO, new Epoch(2))),
                 Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(TIMESTAMP)),
                 Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(TIMESTAMP)),
                 Map.entry(

@@ -72,6 +72,8 @@ final class VmRequests {
             case VmInput.Start _ when state.vm().desired() == DesiredState.RUNNING ->
                     VmDecisionBuilder.ignored("start already requested");
             case VmInput.Start _ -> start(new VmDecisionBuilder(context, state));
+            case VmInput.StartFromOutdatedCopy start ->
+                    OutdatedCopyStart.decide(state, new VmDecisionBuilder(context, state), start);
             case VmInput.StartFromCd(var drive) ->
                     startFromCd(new VmDecisionBuilder(context, state), drive);
             case VmInput.Stop(var kill) -> stop(state, new VmDecisionBuilder(context, state), kill);

@@ -59,6 +59,13 @@ public sealed interface VmEvent extends JournalEvent {
     /** The requested revert has taken effect: the next start creates the disks from images. */
     record VmReverted(Instant at) implements VmEvent {}
 
+    /**
+     * An operator made this server's outdated copy the VM's only copy (safety rule 35).
+     *
+     * @param firstEpoch the epoch in which that copy was created
+     */
+    record OutdatedCopyChosen(Instant at, ServerName server, Epoch firstEpoch) implements VmEvent {}
+
     /** The running replica has to grow its disks to the sizes in the spec. */
     record DiskGrowthBegan(Instant at) implements VmEvent {}
 

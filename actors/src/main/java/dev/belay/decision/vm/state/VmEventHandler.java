@@ -147,6 +147,8 @@ public final class VmEventHandler {
                                                             new Vm.Revert(
                                                                     spec, startAfterRevert)))));
             case VmEvent.VmReverted _ -> withVm(state, DiskChange.revert(vm));
+            case VmEvent.OutdatedCopyChosen(_, var server, var firstEpoch) ->
+                    new Waiting(OutdatedCopyChoice.apply(vm, server, firstEpoch), List.of());
             case VmEvent.DiskJobBegan(_, var job) ->
                     withVm(
                             state,

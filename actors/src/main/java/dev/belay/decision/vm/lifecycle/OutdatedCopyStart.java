@@ -1,0 +1,48 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.model.DesiredState;
+import java.util.List;
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.VmState;
+
+/** Starts a VM from an outdated copy of its disks, at an operator's request (safety rule 35). */
+final class OutdatedCopyStart {
+    private OutdatedCopyStart() {}
+
+    static Decision<VmEvent, VmAction> decide(
+            Present state, VmDecisionBuilder builder, VmInput.StartFromOutdatedCopy request) {
+        var vm = state.vm();
+        var server = request.server();
+        var refusal =
+                OutdatedCopyEligibility.vmRefusal(state, builder.view())
+                        .or(() ->
+                                OutdatedCopyEligibility.serverRefusal(vm, server, builder.view())
+                                        .map(reason -> "The copy on %s cannot be used: %s".formatted(server, reason)));
+        if (refusal.isPresent()) {
+            return Decision.conflict(refusal.get());
+        }
+        // Each sync has a new epoch, so an unchanged epoch means that the copy is still complete.
+        if (!vm.epoch().equals(request.baseEpoch())
+                || !vm.spec().equals(request.baseSpec())
+                || !vm.diskHistory().ownsDisksOfEpoch(request.firstEpoch())) {
+            return Decision.conflict(
+                    "VM '%s' changed while its copies were being checked. Review it and try again"
+                            .formatted(state.name()));
+        }
+        if (state instanceof VmState.BackingOff(_, var last, _)) {
+            builder.addAction(new VmAction.Release(last.server(), last.epoch()));
+        }
+        if (!vm.shouldRun()) {
+            builder.addEvent(
+                    new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
+        }
+        builder.addFailoverStep("an operator chose the outdated copy on " + server)
+                .addEvent(new VmEvent.OutdatedCopyChosen(builder.at(), server, request.firstEpoch()));
+        return VmPlacement.placeOrStop(builder, List.of()).build();
+    }
+}

@@ -1,0 +1,94 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.cluster.ClusterView;
+import java.util.List;
+import java.util.Optional;
+import dev.belay.decision.vm.state.OutdatedCopies;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ReplicaId;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.model.ServerName;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+
+/** Determines whether a VM may start from an outdated copy of its disks (safety rule 35). */
+public final class OutdatedCopyEligibility {
+    private OutdatedCopyEligibility() {}
+
+    /** Returns whether the VM keeps its data in mirrored disks, and is not tied to one server. */
+    public static boolean appliesTo(Vm vm) {
+        return vm.diskHistory().hasVmRun()
+                && !vm.upToDateServers().isEmpty()
+                && !vm.spec().isPinnedByLocalDisk()
+                && !OutdatedCopies.disksWithData(vm).isEmpty();
+    }
+
+    /** Returns why the VM cannot start from any outdated copy now. */
+    public static Optional<String> vmRefusal(Present state, ClusterView view) {
+        var vm = state.vm();
+        if (vm.deleting() || vm.intent().revert().isPresent()) {
+            return Optional.of("VM '%s' is being deleted or reverted".formatted(state.name()));
+        }
+        if (!appliesTo(vm)) {
+            return Optional.of(
+                    (vm.spec().isPinnedByLocalDisk()
+                                    ? "VM '%s' has a local disk, which no other server has a copy of"
+                                    : "VM '%s' has no mirrored disk with data")
+                            .formatted(state.name()));
+        }
+        if (state instanceof VmState.Placing placing) {
+            return Optional.of(runningOn(state, placing.candidate()));
+        }
+        return ReplicaIds.current(state)
+                .map(ReplicaId::server)
+                .map(server ->
+                        isAvailable(server, view)
+                                ? runningOn(state, server)
+                                : "VM '%1$s' may still be running on %2$s. Make sure that the server is powered off, and then run 'belay server confirm-off %2$s --yes-i-checked'. If it was not fenced yet, repeat that once it is"
+                                        .formatted(state.name(), server));
+    }
+
+    private static String runningOn(Present state, ServerName server) {
+        return "VM '%s' is starting, running or stopping on %s".formatted(state.name(), server);
+    }
+
+    /** Returns why the VM cannot start on this server, apart from the state of its files. */
+    public static Optional<String> serverRefusal(Vm vm, ServerName server, ClusterView view) {
+        if (vm.upToDateServers().contains(server)) {
+            return Optional.of("it is not outdated");
+        }
+        if (!isAvailable(server, view)) {
+            return Optional.of("the server is not responding");
+        }
+        if (vm.terminatingReplicas().stream().anyMatch(id -> id.server().equals(server))) {
+            // It may be a sync target that is still being written to.
+            return Optional.of("the VM's previous instance there is still stopping");
+        }
+        return view.server(server)
+                .flatMap(serverView ->
+                        ServerEligibility.findRefusal(
+                                vm, vm.spec().memoryMiB(), serverView.withoutQuarantine(), List.of()))
+                .or(() -> ServerEligibility.refusalIfFailoverDisarmed(vm, view, server))
+                .map(PlacementRefusal::reason);
+    }
+
+    /** Points to the command if all up-to-date copies are out of reach, but another server is up. */
+    public static Optional<String> advice(Present state, ClusterView view) {
+        var vm = state.vm();
+        boolean isStranded =
+                vm.shouldRun()
+                        && vm.upToDateServers().stream().noneMatch(name -> isAvailable(name, view))
+                        && appliesTo(vm)
+                        && view.servers().stream().anyMatch(ClusterView.ServerView::acceptsWork);
+        return isStranded
+                ? Optional.of(
+                        "If the up-to-date disks are lost for good, 'belay vm start %s --from-outdated-copy' looks for an older copy."
+                                .formatted(state.name()))
+                : Optional.empty();
+    }
+
+    private static boolean isAvailable(ServerName server, ClusterView view) {
+        return view.server(server).filter(ClusterView.ServerView::acceptsWork).isPresent();
+    }
+}

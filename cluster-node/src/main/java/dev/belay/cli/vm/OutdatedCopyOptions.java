@@ -1,0 +1,87 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Optional;
+import dev.belay.cli.common.Session;
+import picocli.CommandLine.Option;
+
+/** The options of {@code vm start} that choose an outdated disk copy. */
+final class OutdatedCopyOptions {
+    @Option(
+            names = "--from-outdated-copy",
+            description =
+                    "If the up-to-date disks are lost, start from the newest remaining copy. Shows what may be lost, and asks first")
+    private boolean isRequested;
+
+    @Option(
+            names = "--copy-on",
+            paramLabel = "<server>",
+            description = "With --from-outdated-copy: use this server's copy")
+    private Optional<String> server = Optional.empty();
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "With --from-outdated-copy: do not ask for confirmation")
+    private boolean skipConfirmation;
+
+    /** Returns whether an outdated copy was requested, and throws if the options do not fit. */
+    boolean validate(VmSelection selection, boolean bootsFromCd) {
+        if (!isRequested && (server.isPresent() || skipConfirmation)) {
+            throw new CliException(
+                    "--copy-on and --yes require --from-outdated-copy.", "See: belay vm start --help");
+        }
+        if (isRequested && (bootsFromCd || !selection.isSingleVm())) {
+            throw new CliException(
+                    "--from-outdated-copy takes one VM name, and neither --all nor --boot-from.",
+                    "See: belay vm start --help");
+        }
+        return isRequested;
+    }
+
+    /** Shows the copies, asks for confirmation, and returns the query of the start request. */
+    String confirm(Session session, String vm) throws InterruptedException {
+        var survey = session.client().get(ApiPaths.vm(vm) + "/outdated-copies").body();
+        if (survey.path("refusal").isTextual()) {
+            throw new CliException(
+                    survey.path("refusal").asText() + " Nothing was changed.",
+                    "See: belay vm show " + vm);
+        }
+        var copies = survey.path("copies").valueStream().toList();
+        copies.forEach(copy -> session.report(copy.path("explanation").asText()));
+        var chosen = server.orElseGet(() -> newest(copies));
+        // Never fall back to an older copy, because the obstacle may be temporary.
+        if (copies.stream()
+                .noneMatch(copy ->
+                        copy.path("server").asText().equals(chosen) && copy.path("usable").asBoolean())) {
+            throw mustChoose("There is no usable outdated copy on '%s'.".formatted(chosen));
+        }
+        session.report(
+                "The VM will no longer use its other copies, even if their servers return. Their files are kept (belay vm disks %s)."
+                        .formatted(vm));
+        if (!skipConfirmation) {
+            session.requireConfirmation(
+                    "Start %s from the outdated copy on %s?".formatted(vm, chosen));
+        }
+        return "?fromOutdatedCopy=" + ApiPaths.encode(chosen);
+    }
+
+    private static String newest(List<JsonNode> copies) {
+        boolean isAmbiguous =
+                copies.size() > 1
+                        && copies.stream()
+                                .anyMatch(copy ->
+                                        copy.path("usable").asBoolean() && copy.path("outdatedSince").isNull());
+        if (isAmbiguous) {
+            throw mustChoose("Belay cannot tell which copy is the newest.");
+        }
+        return copies.getFirst().path("server").asText();
+    }
+
+    private static CliException mustChoose(String reason) {
+        return new CliException(
+                reason + " Nothing was changed.", "Choose a copy with --copy-on <server>.");
+    }
+}

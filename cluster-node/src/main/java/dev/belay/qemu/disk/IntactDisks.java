@@ -1,0 +1,100 @@
+package dev.belay.qemu.disk;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.Arrays;
+import dev.belay.os.DurableFile;
+import dev.belay.model.Epoch;
+import java.nio.file.Files;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import dev.belay.model.PairAddress;
+import java.nio.file.Path;
+import dev.belay.model.VmName;
+import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+
+/**
+ * The list of the disks that still have their old contents although a sync has been prepared. It
+ * keeps an outdated copy usable while the primary is unreachable, queued or comparing (safety rule
+ * 35).
+ *
+ * <p>The file holds the sync's epoch and the disk names, one per line, and ends at the first zero
+ * byte. It is exported over NBD, and the primary erases it before its first write. All methods block.
+ */
+public final class IntactDisks {
+    public static final String EXPORT_NAME = "intact";
+
+    /** The first cluster version in which every primary erases the list. */
+    private static final int MIN_CLUSTER_VERSION = 4;
+
+    private static final int SECTOR_BYTES = 512;
+
+    private IntactDisks() {}
+
+    /** Returns the disks whose files are complete by themselves and have been used by a guest. */
+    static List<String> in(Path directory) throws IOException {
+        var marker = DiskCopyMarkers.readMarker(directory);
+        var existing = DiskCopyPaths.diskNames(directory);
+        if (marker.isEmpty()) {
+            return existing;
+        }
+        var file = directory.resolve(DiskCopyPaths.INTACT_DISKS_FILE);
+        if (marker.get().kind() != Marker.Kind.FILLING || !Files.exists(file)) {
+            return List.of();
+        }
+        var lines = new String(Files.readAllBytes(file), UTF_8).split("\0", 2)[0].lines().toList();
+        // A list that is older than the marker says nothing about the marker's sync.
+        boolean isCurrent =
+                !lines.isEmpty()
+                        && lines.getFirst().matches("[0-9]{1,18}")
+                        && Long.parseLong(lines.getFirst()) >= marker.get().epoch().value();
+        return isCurrent ? lines.stream().skip(1).filter(existing::contains).toList() : List.of();
+    }
+
+    /** Replaces the list. Call this before the sync's marker is written. */
+    static void write(Path directory, Epoch epoch, List<String> diskNames) throws IOException {
+        if (diskNames.isEmpty()) {
+            delete(directory);
+            return;
+        }
+        var text = (epoch.value() + "\n" + String.join("\n", diskNames)).getBytes(UTF_8);
+        DurableFile.write(
+                directory.resolve(DiskCopyPaths.INTACT_DISKS_FILE),
+                Arrays.copyOf(text, Math.ceilDiv(text.length, SECTOR_BYTES) * SECTOR_BYTES));
+    }
+
+    static void delete(Path directory) throws IOException {
+        if (Files.deleteIfExists(directory.resolve(DiskCopyPaths.INTACT_DISKS_FILE))) {
+            DurableFile.force(directory);
+        }
+    }
+
+    /**
+     * Returns the file that must be exported before the primary learns this server's address.
+     * Deletes it instead if the primary might not erase it.
+     */
+    public static Optional<Path> prepareExport(DiskCopyPaths paths, VmName vm, int clusterVersion)
+            throws IOException {
+        if (clusterVersion < MIN_CLUSTER_VERSION) {
+            delete(paths.directory(vm));
+        }
+        return Optional.of(paths.intactDisksFile(vm)).filter(file -> !Files.notExists(file));
+    }
+
+    /** Durably erases the peer's list. The primary must not write to the peer if this fails. */
+    public static void eraseOn(PairAddress peer) {
+        try (var client = NbdClient.open(peer.host(), peer.nbdPort(), EXPORT_NAME)) {
+            client.write(0, new byte[SECTOR_BYTES]);
+            client.flush();
+        } catch (NbdClient.UnknownExportException _) {
+            // The peer has no list, so its copy already counts as incomplete.
+        } catch (IOException e) {
+            throw new HypervisorException(
+                    "the other server could not record the start of the sync (%s)"
+                            .formatted(e.getMessage()),
+                    true);
+        }
+    }
+}
