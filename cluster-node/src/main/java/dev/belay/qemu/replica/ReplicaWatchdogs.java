@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.TimeMark;
 import java.util.function.Predicate;
 import java.time.Duration;
 import java.nio.file.Files;
@@ -32,6 +33,9 @@ public final class ReplicaWatchdogs {
      */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
+    /** How much later than this server another one may get its lease back after a common outage. */
+    private static final Duration PEER_RESUME_GRACE = Duration.ofSeconds(2);
+
     private final Replica replica;
     private final Watchdog qemuWatchdog;
     private final Watchdog storageWatchdog;
@@ -50,6 +54,8 @@ public final class ReplicaWatchdogs {
 
     /** The System.nanoTime of the last lease grant, or 0 if there was none. */
     private volatile long lastGrantAt;
+
+    private volatile TimeMark peerResumeDeadline = TimeMark.now();
 
     ReplicaWatchdogs(Replica replica) {
         this.replica = replica;
@@ -166,6 +172,9 @@ public final class ReplicaWatchdogs {
             // and been paused again.
             resumeRequestedAt = 0;
         }
+        if (lastGrantAt == 0 || isPaused()) {
+            peerResumeDeadline = TimeMark.after(PEER_RESUME_GRACE);
+        }
         lastGrantAt = now;
         if (isPaused()) {
             beforeResume.run();
@@ -179,11 +188,12 @@ public final class ReplicaWatchdogs {
     /**
      * Returns true if a lease was granted after the given System.nanoTime. Without such a grant,
      * this server may itself be cut off from the network, so it must not conclude that another
-     * server has failed.
+     * server has failed. The first grants after an outage count only after a delay, because the
+     * other server's replica may still be paused by the same outage.
      */
     public boolean wasLeaseGrantedSince(long sinceNanos) {
         long grantAt = lastGrantAt;
-        return grantAt != 0 && grantAt - sinceNanos > 0;
+        return grantAt != 0 && grantAt - sinceNanos > 0 && peerResumeDeadline.hasPassed();
     }
 
     /**
