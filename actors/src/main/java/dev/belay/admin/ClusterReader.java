@@ -20,9 +20,7 @@ public interface ClusterReader {
     /** Returns all VMs, sorted by name. */
     List<VmState.Present> vms();
 
-    default OutdatedCopies outdatedCopies(VmName vm) {
-        return OutdatedCopies.NONE;
-    }
+    OutdatedCopies outdatedCopies(VmName vm);
 
     List<NodeInfo> nodes();
 

@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import dev.belay.decision.vm.state.OutdatedCopies;
+import dev.belay.model.VmName;
 import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
@@ -54,6 +56,11 @@ record ClusterStatusReader(
     @Override
     public Optional<NodeReport> latestReportOf(ServerName node) {
         return statusSources.reportOf(node);
+    }
+
+    @Override
+    public OutdatedCopies outdatedCopies(VmName vm) {
+        return model.outdatedCopies(vm);
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.belay.qemu.disk;
 
 import static java.util.stream.Collectors.toMap;
 
+import java.util.stream.IntStream;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
@@ -128,6 +129,7 @@ public final class DiskCopyFiles {
         var vm = spec.name();
         formerVmDisks.claimDirectory(vm, epoch, history);
         requireNotRolledBack(vm);
+        undoUnstartedSync(vm);
         var marker = markers.readMarker(vm);
         boolean neverCreated =
                 disks.stream().noneMatch(disk -> Files.exists(paths.diskFile(vm, disk)))
@@ -163,6 +165,24 @@ public final class DiskCopyFiles {
         creator.enlarge(vm, disks);
         preallocate(vm, disks);
         enrollCertificates(spec, history);
+    }
+
+    /** Undoes {@link #prepareForSync} if the primary never began to write. */
+    private void undoUnstartedSync(VmName vm) throws IOException {
+        var marker = markers.readMarker(vm);
+        var intactDisks = marker.isPresent() ? IntactDisks.in(paths.directory(vm)) : List.<String>of();
+        if (intactDisks.isEmpty()) {
+            return;
+        }
+        for (var disk : marker.orElseThrow().disks()) {
+            if (!intactDisks.contains(disk)) {
+                // This file was created empty for the sync.
+                Files.deleteIfExists(paths.diskFile(vm, disk));
+            }
+        }
+        paths.removeOverlays(vm);
+        markers.removeMarker(vm);
+        IntactDisks.delete(paths.directory(vm));
     }
 
     /**
@@ -216,7 +236,7 @@ public final class DiskCopyFiles {
         var copyFile = paths.diskFile(vm, disk);
         if (!Files.exists(copyFile)) {
             throw new HypervisorException(
-                    "Disk '%s' of %s is missing from %s, so the VM cannot start on this server. Check that the file system is mounted, or restore the file; the VM then starts automatically. If the file is lost, another server may have an older copy in the same directory. If there is no usable copy, delete and recreate the VM."
+                    "Disk '%s' of %s is missing from %s, so the VM cannot start on this server. Check that the file system is mounted, or restore the file; the VM then starts automatically. If the file is lost, another server may have an older copy: belay vm start %2$s --from-outdated-copy. If there is no usable copy, delete and recreate the VM."
                             .formatted(disk.name(), vm, copyFile),
                     true);
         }
@@ -304,8 +324,8 @@ public final class DiskCopyFiles {
     // --- Receiving a sync ---
 
     /**
-     * Prepares the copies to receive a sync. The copies are invalid until {@link #markSynced} is
-     * called.
+     * Prepares the copies to receive a sync. The copies are invalid from the primary's first write
+     * (see {@link IntactDisks}) until {@link #markSynced} is called.
      *
      * <p>This method throws if the copies were already synced for this or a later epoch. Such
      * copies might hold the VM's latest data.
@@ -343,6 +363,7 @@ public final class DiskCopyFiles {
                         ? markers.resyncBaseEpoch(vm, Files.exists(paths.flushCounter(vm)))
                         : Optional.<Epoch>empty();
         mergeOverlaysOfDetachedDisks(vm, disks);
+        IntactDisks.write(paths.directory(vm), epoch, disksStayingIntact(vm, disks, sizes));
         markers.writeMarker(
                 vm,
                 new Marker(
@@ -378,6 +399,17 @@ public final class DiskCopyFiles {
         preallocate(vm, disks);
         DurableFile.force(paths.directory(vm));
         return baseEpoch;
+    }
+
+    /** Returns the disks that are usable now, and still are once a sync has been prepared. */
+    private List<String> disksStayingIntact(VmName vm, List<DiskSpec> disks, List<Long> sizes)
+            throws IOException {
+        boolean recreatesDisk =
+                IntStream.range(0, disks.size())
+                        .anyMatch(i -> paths.diskFile(vm, disks.get(i)).toFile().length() > sizes.get(i));
+        return recreatesDisk || Files.exists(paths.rollbackFile(vm))
+                ? List.of()
+                : IntactDisks.in(paths.directory(vm));
     }
 
     /**
@@ -425,6 +457,7 @@ public final class DiskCopyFiles {
     public void markSynced(VmName vm, Epoch epoch) throws IOException {
         synchronized (lockFor(vm)) {
             if (markers.isMarked(vm, Marker.Kind.FILLING, epoch)) {
+                IntactDisks.delete(paths.directory(vm));
                 markers.recordResyncBase(vm, epoch);
                 markers.recordSyncedEpoch(vm, epoch);
                 markers.removeMarker(vm);

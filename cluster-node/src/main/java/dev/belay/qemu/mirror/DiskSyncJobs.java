@@ -1,5 +1,6 @@
 package dev.belay.qemu.mirror;
 
+import dev.belay.qemu.disk.IntactDisks;
 import java.util.ArrayList;
 import dev.belay.qemu.replication.SyncThrottle;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -202,6 +203,10 @@ public final class DiskSyncJobs {
                                                 disk,
                                                 manifest.replicaId().epoch()),
                                 throwIfAborted));
+            }
+            if (diskIndex.equals(diskIndexes.getFirst())) {
+                // As late as possible, because the peer's old copy is unusable from here on.
+                IntactDisks.eraseOn(peerAddress);
             }
             startMirrorJob(diskIndex);
             resyncBitmap
