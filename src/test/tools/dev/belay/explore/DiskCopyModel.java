@@ -1,5 +1,10 @@
 package dev.belay.explore;
 
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.HashMap;
+import java.util.Map;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import java.util.ArrayList;
@@ -55,6 +60,20 @@ final class DiskCopyModel {
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 
+    /**
+     * What matters about a copy once it is outdated.
+     *
+     * @param firstEpoch the epoch in which the copy was created
+     * @param listedAsIntact whether the server regards the copy as untouched by the prepared sync
+     * @param written whether that sync has begun to write
+     * @param mustBeKept whether the operator has chosen another copy
+     */
+    private record Directory(
+            Epoch firstEpoch, boolean listedAsIntact, boolean written, boolean mustBeKept) {}
+
+    private record Location(int server, int vm) {}
+
+    private final Map<Location, Directory> directories = new HashMap<>();
     private final @Nullable DiskCopy[][] copies;
 
     /** For each copy, the epoch of its last completed sync. */
@@ -69,6 +88,7 @@ final class DiskCopyModel {
     }
 
     DiskCopyModel(DiskCopyModel other) {
+        directories.putAll(other.directories);
         copies = new DiskCopy[other.copies.length][];
         for (int i = 0; i < copies.length; i++) {
             copies[i] = other.copies[i].clone();
@@ -93,6 +113,53 @@ final class DiskCopyModel {
     }
 
     // Server operations
+
+    /** Sets a copy aside unless the VM owns it, and records the epoch of a new copy. */
+    void claimDirectory(int server, int vm, Epoch epoch, Predicate<Epoch> isOwned) {
+        var location = new Location(server, vm);
+        var directory = directories.get(location);
+        if (directory != null && directory.mustBeKept()) {
+            if (isOwned.test(directory.firstEpoch())) {
+                throw new InvariantViolationException("a disk copy that must be kept is overwritten");
+            }
+            copies[server][vm] = null;
+            directories.remove(location);
+        }
+        directories.putIfAbsent(location, new Directory(epoch, false, false, false));
+    }
+
+    Optional<Epoch> firstEpochIfComplete(int server, int vm) {
+        return Optional.ofNullable(directories.get(new Location(server, vm)))
+                .filter(_ -> copies[server][vm] != null)
+                .filter(directory -> !isIncomplete(server, vm) || directory.listedAsIntact())
+                .map(Directory::firstEpoch);
+    }
+
+    void beginSyncWrites(int server, int vm, boolean marksIncomplete) {
+        directories.computeIfPresent(
+                new Location(server, vm),
+                (_, old) ->
+                        new Directory(
+                                old.firstEpoch(), old.listedAsIntact() && !marksIncomplete, true, old.mustBeKept()));
+    }
+
+    /** Makes this copy the reference, because the operator has given up the writes that it lacks. */
+    void acceptLoss(int server, int vm) {
+        if (isIncomplete(server, vm)
+                && Objects.requireNonNull(directories.get(new Location(server, vm))).written()) {
+            throw new InvariantViolationException("a half-synced disk copy was chosen");
+        }
+        for (int other = 0; other < copies.length; other++) {
+            boolean isAbandoned = other != server;
+            if (copies[other][vm] != null) {
+                var contents = new Contents(isAbandoned, 0);
+                copies[other][vm] = new DiskCopy(contents, contents, Marker.NONE);
+            }
+            directories.computeIfPresent(
+                    new Location(other, vm),
+                    (_, old) -> new Directory(old.firstEpoch(), false, false, isAbandoned));
+        }
+    }
 
     /** Prepares a copy for booting, and returns false if it is incomplete or missing. */
     boolean tryPrepareBoot(int server, int vm, DiskHistory history, boolean mergeOverlays) {
@@ -120,6 +187,11 @@ final class DiskCopyModel {
         if (syncedEpoch != null && !epoch.isAfter(syncedEpoch)) {
             return false;
         }
+        boolean isIntact = firstEpochIfComplete(server, vm).isPresent();
+        directories.computeIfPresent(
+                new Location(server, vm),
+                (_, old) ->
+                        new Directory(old.firstEpoch(), isIntact, old.written() && isIncomplete(server, vm), false));
         copies[server][vm] = new DiskCopy(emptyContents(vm), emptyContents(vm), Marker.INCOMPLETE);
         return true;
     }
@@ -151,6 +223,7 @@ final class DiskCopyModel {
         for (int server = 0; server < copies.length; server++) {
             copies[server][vm] = null;
             syncedEpochs[server][vm] = null;
+            directories.remove(new Location(server, vm));
         }
         hasAcknowledgedWrites[vm] = false;
     }
@@ -258,6 +331,7 @@ final class DiskCopyModel {
         for (boolean acknowledged : hasAcknowledgedWrites) {
             parts.add(acknowledged);
         }
+        parts.add(Map.copyOf(directories));
         return parts;
     }
 }

@@ -310,6 +310,8 @@ final class HypervisorModel {
         if (!server.config.hasPairs()) {
             return true;
         }
+        world.diskCopies.claimDirectory(
+                server.index, server.config.vmIndex(replicaId.vm()), replicaId.epoch(), history::ownsDisksOfEpoch);
         boolean ready =
                 world.diskCopies.tryPrepareBoot(
                         server.index,

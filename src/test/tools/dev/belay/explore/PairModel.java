@@ -1,5 +1,6 @@
 package dev.belay.explore;
 
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
@@ -226,6 +227,7 @@ final class PairModel {
                             replicaId, "a replica with a newer epoch exists", true, false));
         } else {
             localServer.hypervisor.killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
+            claimDirectory(replicaId);
             if (world.config.hasPairs()
                     && !world.diskCopies.tryResetForSync(
                             localServer.index,
@@ -331,6 +333,19 @@ final class PairModel {
         }
     }
 
+    private void claimDirectory(ReplicaId target) {
+        int vm = world.config.vmIndex(target.vm());
+        if (world.config.hasPairs() && world.journal.vmState(vm) instanceof VmState.Present state) {
+            world.diskCopies.claimDirectory(
+                    localServer.index,
+                    vm,
+                    target.epoch(),
+                    epoch ->
+                            state.vm().diskHistory().ownsDisksOfEpoch(epoch)
+                                    || !world.config.isEnabled(Rule.DISOWN_OTHER_COPIES));
+        }
+    }
+
     private static QemuModel asStandalone(QemuModel qemu) {
         return qemu.withRole(QemuRole.ALONE).withOutputBlocked(false);
     }
@@ -342,6 +357,10 @@ final class PairModel {
             failSync(work, qemu, true);
             return;
         }
+        world.diskCopies.beginSyncWrites(
+                serverOf(work.secondary()).index,
+                world.config.vmIndex(work.replicaId().vm()),
+                world.config.isEnabled(Rule.INCOMPLETE_BEFORE_WRITE));
         updateQemu(qemu.withRole(new QemuRole.SyncSource(work.secondary())));
         localServer.pendingWork.remove(new PendingWork.UndoSync(work.replicaId()));
         localServer.pendingWork.set(localServer.pendingWork.indexOf(work), work.asStarted());

@@ -136,6 +136,13 @@ final class RandomWalk {
         if (config.allowsMaintenance() && random.nextInt(60) == 0) {
             stepper.take(maintenanceStep());
         }
+        if (config.allowsOperatorChanges() && config.hasPairs() && random.nextInt(20) == 0) {
+            stepper.take(
+                    Step.of(
+                            Verb.REQUEST,
+                            random.nextInt(config.vms().size()),
+                            VmRequestKind.START_FROM_OUTDATED_COPY.ordinal()));
+        }
         if (config.allowsOperatorChanges() && random.nextInt(60) == 0) {
             stepper.take(operatorStep());
         }

@@ -102,6 +102,12 @@ public enum Rule {
     MARK_FAILED_DISK_OUTDATED_FIRST("OWN_DISK_OUTDATED_FIRST", "2", ProtectionLevel.COMPONENT),
     /** A guest returns to its outdated local disk when the node process restarts. */
     OUTDATED_DISK_STAYS_UNUSED("OWN_DISK_STAYS_OUT", "2", ProtectionLevel.COMPONENT),
+    /** A VM starts from an outdated copy without proof that its last replica has terminated. */
+    PROOF_BEFORE_OUTDATED_COPY("PROOF_BEFORE_OUTDATED_COPY", "35", ProtectionLevel.COMPONENT),
+    /** A resync writes to an outdated copy that still counts as complete. */
+    INCOMPLETE_BEFORE_WRITE("INCOMPLETE_BEFORE_WRITE", "35", ProtectionLevel.COMPONENT),
+    /** After a start from an outdated copy, the newer copy is reused as a sync target. */
+    DISOWN_OTHER_COPIES("DISOWN_OTHER_COPIES", "35", ProtectionLevel.COMPONENT),
     /** Lockstep is reported before the secondary's disks are synced. */
     DISK_SYNC_BEFORE_LOCKSTEP("LEG_IN_AFTER_SYNC", "2, 22", ProtectionLevel.SYSTEM),
     /** The VM's supervisor lets both replicas of a pair continue alone. */

@@ -270,6 +270,9 @@ final class Stepper {
         if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
+        if (kind == VmRequestKind.START_FROM_OUTDATED_COPY) {
+            return new OutdatedCopyModel(world, entityRuntime).request(entity);
+        }
         VmInput.Request input = kind.toInput(world.config.spec(world.config.vms().get(vm)));
         entityRuntime.deliver(entity, input, AppendOutcome.COMMITTED);
         return true;

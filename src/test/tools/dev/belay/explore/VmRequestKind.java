@@ -17,7 +17,8 @@ enum VmRequestKind {
     DELETE_RUNNING,
     PROTECT_RESTART,
     PROTECT_SYSTEM,
-    SWITCHOVER;
+    SWITCHOVER,
+    START_FROM_OUTDATED_COPY;
 
     /** Returns whether the request applies only to VMs that are replicated to a second server. */
     boolean requiresPairs() {
@@ -35,6 +36,8 @@ enum VmRequestKind {
             case PROTECT_RESTART -> new VmInput.SetProtectionLevel(ProtectionLevel.RESTART);
             case PROTECT_SYSTEM -> new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
             case SWITCHOVER -> new VmInput.Switchover();
+            case START_FROM_OUTDATED_COPY ->
+                    throw new IllegalStateException("This request depends on the disk copies");
         };
     }
 }

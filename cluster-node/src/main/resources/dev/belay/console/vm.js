@@ -1,3 +1,4 @@
+import { latest } from './background.js';
 import { backups, deleteButton } from './backups.js';
 import { change } from './change.js';
 import { devices } from './devices.js';
@@ -21,7 +22,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
   const { sign, word, tone } = said(line);
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
-    <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes, deleteButton(vm, me, plans))} ${change(vm)}` : nothing}
+    <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes, deleteButton(vm, me, plans))} ${outdatedCopies(vm)} ${change(vm)}` : nothing}
       ${mayOrder(me) && vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}
       ${vm.adopted ? nothing : html`<a class="button" href="#/terminal/${name}">Serial console</a>`}</p>
     ${map(nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
@@ -42,6 +43,17 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     <h2>Failovers and migrations</h2>
     ${failovers?.length ? failovers.toReversed().map(timeline) : html`<p class="soft">No failovers or migrations.</p>`}
     <p class="actions"><a class="button" href="#/activity/${name}">Events of ${name}</a></p>`;
+}
+
+/** Offers a way out if the VM's up-to-date disks are lost. */
+function outdatedCopies({ name, state, disks }) {
+  const mayBeStranded = ['Waiting', 'BackingOff', 'Stopped'].includes(state) && disks.some((disk) => disk.kind === 'MIRRORED');
+  const survey = mayBeStranded ? latest(`vms/${name}/outdated-copies`) : null;
+  return survey && !survey.refusal ? button('Start from outdated copy', {
+    title: `Start ${name} from an outdated copy?`, path: `vms/${name}/start`,
+    text: `${survey.copies.map((copy) => copy.explanation).join(' ')} The VM will no longer use its other copies, even if their servers return. Their files are kept.`,
+    inputs: [{ label: 'Use the copy on', name: 'fromOutdatedCopy', choices: () => plain(survey.copies.filter((copy) => copy.usable).map((copy) => copy.server)), isRequired: true }],
+  }) : nothing;
 }
 
 function orders({ name, desired, state, level, primary, secondary, adopted }, nodes, remove) {

@@ -4,6 +4,9 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskCopyInspection;
+import dev.belay.model.Epoch;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -365,6 +368,22 @@ class RealMirrorTest {
             diskClient.awaitMoreReplies(20);
             assertCopiesIdentical();
         }
+    }
+
+    @Test
+    void oldCopyStaysUsableUntilPrimaryWritesToIt() throws Exception {
+        var vm = lab.spec().name();
+        var copies = new DiskCopyFiles(lab.b.settings);
+        copies.prepareForStart(lab.spec(), new Epoch(1), DiskHistory.NONE);
+        copies.markInUse(vm);
+        lab.start(lab.a, 1);
+
+        var address = prepareMirror(2);
+        assertThat(DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN).problem()).isEmpty();
+
+        awaitResult(lab.a.hypervisor().pairs().sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
+        assertThat(DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN).problem().orElseThrow())
+                .contains("incomplete");
     }
 
     private PairAddress prepareMirror(int mirrorEpoch) {

@@ -1,5 +1,6 @@
 package dev.belay.decision.membership;
 
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -37,11 +38,18 @@ public record NodeRemovalCheck(
                         .map(vmState -> vmState.name().value())
                         .sorted()
                         .toList();
+        var alternative =
+                vmStates.stream()
+                                .map(Present::vm)
+                                .filter(vm -> vm.hasUpToDateDisksOnlyOn(name))
+                                .anyMatch(OutdatedCopyEligibility::appliesTo)
+                        ? " start the VMs from older copies (belay vm start <name> --from-outdated-copy),"
+                        : "";
         return dependentVms.isEmpty()
                 ? runningVmsRefusal()
                 : Optional.of(
-                        "Only %s has up-to-date disks for %s. Start the server, or delete these VMs first: belay vm delete <name>"
-                                .formatted(name, String.join(", ", dependentVms)));
+                        "Only %s has up-to-date disks for %s. Start the server,%s or delete these VMs first: belay vm delete <name>"
+                                .formatted(name, String.join(", ", dependentVms), alternative));
     }
 
     private Optional<String> runningVmsRefusal() {

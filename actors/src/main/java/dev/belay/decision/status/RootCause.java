@@ -2,6 +2,7 @@ package dev.belay.decision.status;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
@@ -104,6 +105,7 @@ record RootCause(
                         .filter(state ->
                                 kind != Kind.VOTES
                                         && (state instanceof VmState.BackingOff
+                                                || OutdatedCopyEligibility.advice(state, view).isPresent()
                                                 || (state instanceof Waiting && isStuck(state))))
                         .limit(MAX_EXPLAINED_VMS)
                         .map(state ->

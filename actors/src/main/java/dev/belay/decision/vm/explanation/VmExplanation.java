@@ -2,6 +2,7 @@ package dev.belay.decision.vm.explanation;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
@@ -150,7 +151,8 @@ public final class VmExplanation {
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
         return state instanceof Present s
-                ? VmLevels.ipv6OnlyWarning(s.spec())
+                ? OutdatedCopyEligibility.advice(s, view)
+                        .or(() -> VmLevels.ipv6OnlyWarning(s.spec()))
                         .or(() -> VmLevels.untestedWarning(s.spec()))
                         .or(() ->
                                 StartReadiness.externalEditNotice(s.spec(), view)

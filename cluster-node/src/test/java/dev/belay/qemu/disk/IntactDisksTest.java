@@ -1,0 +1,94 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import org.junit.jupiter.api.BeforeEach;
+import dev.belay.replica.DiskCopyStatus;
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.Epoch;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+
+/** Tests that an outdated copy stays usable until a resync begins to write to it. */
+class IntactDisksTest {
+    private static final VmName VM = PreviousClusterDisksTest.VM;
+    private static final VmSpec SPEC = PreviousClusterDisksTest.SPEC;
+
+    @SuppressWarnings("NullAway.Init")
+    private DiskCopyFiles copies;
+
+    @BeforeEach
+    void createCopy(@TempDir Path dir) throws IOException {
+        copies = new DiskCopyFiles(FormerVmDisksTest.settings(dir));
+        copies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
+        assertThat(status()).as("a copy that no guest has used").isEqualTo(DiskCopyStatus.MISSING);
+        copies.markInUse(VM);
+    }
+
+    private DiskCopyStatus status() {
+        return DiskCopyInspection.inspect(copies.paths(), VM, DiskHistory.HAS_RUN);
+    }
+
+    private void prepareSync(VmSpec spec, int epoch) throws IOException {
+        copies.prepareForSync(spec, new Epoch(epoch), DiskHistory.HAS_RUN, false);
+    }
+
+    private void assertIncompleteEvenAfterNextAttempt() throws IOException {
+        prepareSync(SPEC, 8);
+        assertThat(status().problem().orElseThrow()).contains("incomplete");
+        assertThatThrownBy(() -> copies.prepareForStart(SPEC, new Epoch(9), DiskHistory.HAS_RUN))
+                .hasMessageContaining("incomplete");
+    }
+
+    @Test
+    void grownDiskStaysUsableButAddedDiskIsMissing() throws IOException {
+        var grown = SPEC.disks().getFirst().withSizeMiB(2);
+        var added = new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
+        prepareSync(SPEC.withDisks(List.of(grown, added)), 2);
+        prepareSync(SPEC.withDisks(List.of(grown, added)), 3);
+        assertThat(status().diskNames()).containsExactly("root");
+
+        copies.prepareForStart(SPEC.withDisks(List.of(grown)), new Epoch(4), DiskHistory.HAS_RUN);
+
+        assertThat(copies.paths().diskFile(VM, grown)).hasSize(2 * QemuImg.MIB);
+        assertThat(copies.paths().directory(VM).toFile().list())
+                .containsExactlyInAnyOrder("root.raw", "since.json");
+    }
+
+    @Test
+    void copyIsIncompleteOncePrimaryErasesList() throws IOException {
+        prepareSync(SPEC, 2);
+        Files.write(IntactDisks.prepareExport(copies.paths(), VM, 4).orElseThrow(), new byte[512]);
+        assertIncompleteEvenAfterNextAttempt();
+    }
+
+    @Test
+    void copyIsIncompleteIfPrimaryMayRunOlderRelease() throws IOException {
+        prepareSync(SPEC, 2);
+        assertThat(IntactDisks.prepareExport(copies.paths(), VM, 3)).isEmpty();
+        assertIncompleteEvenAfterNextAttempt();
+    }
+
+    @Test
+    void preparingSyncDoesNotMakeRolledBackCopyUsable() throws IOException {
+        copies.markAllRolledBack();
+        assertThat(status().problem().orElseThrow()).contains("rolled back");
+        assertIncompleteEvenAfterNextAttempt();
+    }
+
+    @Test
+    void ignoresCopyFromBeforeRevert() {
+        assertThat(DiskCopyInspection.inspect(copies.paths(), VM, new DiskHistory(new Epoch(1), true)))
+                .isEqualTo(DiskCopyStatus.MISSING);
+    }
+}
