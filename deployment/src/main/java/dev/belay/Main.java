@@ -1,5 +1,7 @@
 package dev.belay;
 
+import dev.belay.setup.RecoverCommand;
+import dev.belay.setup.SetAddressCommand;
 import dev.belay.cli.CliCommands;
 import dev.belay.doctor.DoctorCommand;
 import dev.belay.lab.Demo;
@@ -50,6 +52,11 @@ public final class Main {
     static CommandLine commandLine(String... args) {
         var commandLine = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
         selectCommands(args).forEach(commandLine::addSubcommand);
+        // These two work on the node's files, which the API client's package must not depend on.
+        var cluster = commandLine.getSubcommands().get("cluster");
+        if (cluster != null) {
+            cluster.addSubcommand(new RecoverCommand()).addSubcommand(new SetAddressCommand());
+        }
         return withVersion(commandLine);
     }
 

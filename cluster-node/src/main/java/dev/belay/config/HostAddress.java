@@ -1,5 +1,6 @@
 package dev.belay.config;
 
+import dev.belay.cluster.NodeDirectory;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.util.Optional;
@@ -24,8 +25,13 @@ public final class HostAddress {
 
     private HostAddress() {}
 
-    static boolean isIpv4(String text) {
+    public static boolean isIpv4(String text) {
         return IPV4.matcher(text).matches();
+    }
+
+    /** Returns a node's address, unless it is listed by host name or IPv6 address. */
+    public static Optional<String> ipv4Of(NodeDirectory nodes, String name) {
+        return nodes.nodes().stream().filter(node -> node.name().value().equals(name)).map(NodeDirectory.Node::address).filter(HostAddress::isIpv4).findFirst();
     }
 
     static boolean isIp(String address) {

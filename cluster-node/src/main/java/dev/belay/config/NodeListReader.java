@@ -46,16 +46,16 @@ record NodeListReader(Config config, ConfigErrors errors) {
 
     /**
      * Returns the member list from the data directory. The result is empty if no list has been
-     * saved, or if the configuration has a static list.
+     * saved, or if the configuration has a static list. A recovery replaces the static list.
      */
     Optional<SavedMembers> savedMembers() {
         var nodesValue = config.getValue(NODES_KEY);
-        if (nodesValue.valueType() != ConfigValueType.LIST
-                || !config.getList(NODES_KEY).isEmpty()) {
+        if (nodesValue.valueType() != ConfigValueType.LIST) {
             return Optional.empty();
         }
         try {
-            return SavedMembers.read(Path.of(config.getString("belay.node.data-dir")));
+            return SavedMembers.read(Path.of(config.getString("belay.node.data-dir")))
+                    .filter(saved -> config.getList(NODES_KEY).isEmpty() || saved.recoveryId().isPresent());
         } catch (IOException e) {
             errors.addTransient(config, NODES_KEY, String.valueOf(e.getMessage()));
             return Optional.empty();

@@ -1,5 +1,6 @@
 package dev.belay.config;
 
+import java.util.UUID;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
@@ -71,6 +72,21 @@ public final class NodeSettings {
      */
     public Optional<SavedMembers> savedMembers() {
         return file.savedMembers();
+    }
+
+    /** Returns the ID that the cluster got at its latest recovery, if any. */
+    public Optional<UUID> recoveryId() {
+        return savedMembers().flatMap(SavedMembers::recoveryId);
+    }
+
+    /** Returns the cluster log's directory. Each recovery starts a new one. */
+    public Path journalDir(Optional<UUID> recoveryId) {
+        return dataDir().resolve("journal").resolve(recoveryId.map(id -> "recovered-" + id).orElse(""));
+    }
+
+    /** Returns the actor system's name. Pekko rejects nodes that use a different name. */
+    public String actorSystemName() {
+        return "belay" + recoveryId().map(id -> "-" + id).orElse("");
     }
 
     public Node self() {

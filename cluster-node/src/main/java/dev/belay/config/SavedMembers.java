@@ -1,5 +1,12 @@
 package dev.belay.config;
 
+import java.time.temporal.ChronoUnit;
+import java.util.stream.Collectors;
+import java.util.HashSet;
+import java.time.Instant;
+import dev.belay.decision.membership.MemberList;
+import java.util.Set;
+import java.util.UUID;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -26,20 +33,24 @@ import java.util.Optional;
  * @param raftId this node's current Raft ID, which may differ from its ID in {@code nodes}; empty
  *     if the node is not a voter (JSON key "vote")
  * @param revision the number of changes to the list before this copy was made (JSON key "changes")
+ * @param recoveryId distinguishes a recovered cluster from its predecessor (safety rule 36)
+ * @param movedNodes the nodes whose address an operator has changed in this copy. Such an address
+ *     overrides the journal's until the two agree.
  */
 public record SavedMembers(
-        ServerName self, boolean isFounding, String raftId, long revision, List<Member> nodes) {
+        ServerName self, boolean isFounding, String raftId, long revision, List<Member> nodes, Optional<UUID> recoveryId, Set<ServerName> movedNodes) {
     private static final String FILE_NAME = "cluster.json";
 
     public SavedMembers {
         nodes = List.copyOf(nodes);
+        movedNodes = Set.copyOf(movedNodes);
     }
 
     /** Returns the initial list for the first node of a new cluster. */
     public static SavedMembers forFounder(ServerName name, String address) {
         var raftId = name.value();
         return new SavedMembers(
-                name, true, raftId, 0, List.of(new Member(name, false, address, raftId)));
+                name, true, raftId, 0, List.of(new Member(name, false, address, raftId)), Optional.empty(), Set.of());
     }
 
     public static SavedMembers fromJoinResponse(ServerName name, Config response) {
@@ -50,7 +61,7 @@ public record SavedMembers(
                         .filter(node -> node.name().equals(name))
                         .map(Member::raftId)
                         .findFirst();
-        return new SavedMembers(name, false, raftId.orElse(""), response.getLong("changes"), nodes);
+        return new SavedMembers(name, false, raftId.orElse(""), response.getLong("changes"), nodes, parseRecoveryId(response), Set.of());
     }
 
     static boolean existsIn(Path dataDir) {
@@ -76,10 +87,16 @@ public record SavedMembers(
                             config.getLong("changes"),
                             config.getConfigList("nodes").stream()
                                     .map(SavedMembers::parseMember)
-                                    .toList()));
+                                    .toList(),
+                            parseRecoveryId(config),
+                            config.hasPath("moved") ? config.getStringList("moved").stream().map(ServerName::new).collect(Collectors.toSet()) : Set.of()));
         } catch (ConfigException | IllegalArgumentException e) {
             throw new IOException("Invalid node list in %s: %s".formatted(file, e.getMessage()), e);
         }
+    }
+
+    private static Optional<UUID> parseRecoveryId(Config config) {
+        return config.hasPath("recoveryId") ? Optional.of(UUID.fromString(config.getString("recoveryId"))) : Optional.empty();
     }
 
     private static Member parseMember(Config node) {
@@ -97,6 +114,39 @@ public record SavedMembers(
                 .map(Member::raftId)
                 .findFirst()
                 .orElse("");
+    }
+
+    public Optional<String> addressOf(ServerName name) {
+        return nodes.stream().filter(node -> node.name().equals(name)).map(Member::address).findFirst();
+    }
+
+    public SavedMembers withRaftId(String newRaftId) {
+        return new SavedMembers(self, false, newRaftId, revision, nodes, recoveryId, movedNodes);
+    }
+
+    /** Returns a copy with addresses that override those in the journal. */
+    public SavedMembers withAddresses(Map<ServerName, String> addresses) {
+        var moved = new HashSet<>(movedNodes);
+        moved.addAll(addresses.keySet());
+        var updated = nodes.stream().map(node -> node.withAddress(addresses.getOrDefault(node.name(), node.address()))).toList();
+        return new SavedMembers(self, isFounding, raftId, revision, updated, recoveryId, moved);
+    }
+
+    /** Returns a copy of the journal's list, with the new addresses that the journal still lacks. */
+    public SavedMembers updatedFrom(MemberList members) {
+        var overrides = nodes.stream()
+                .filter(node -> movedNodes.contains(node.name()))
+                .filter(node -> members.node(node.name()).filter(logged -> !logged.address().equals(node.address())).isPresent())
+                .collect(Collectors.toMap(Member::name, Member::address));
+        return new SavedMembers(self, false, raftId, members.version(), members.nodes(), recoveryId, Set.of()).withAddresses(overrides);
+    }
+
+    /** Writes the list, and keeps the previous file under a name that includes the time. */
+    public void writeWithBackup(Path dataDir) throws IOException {
+        if (existsIn(dataDir)) {
+            DurableFile.write(dataDir.resolve(FILE_NAME + ".before-" + Instant.now().truncatedTo(ChronoUnit.MILLIS)), Files.readString(dataDir.resolve(FILE_NAME)));
+        }
+        write(dataDir);
     }
 
     /** Writes the list atomically and durably. */
@@ -120,7 +170,9 @@ public record SavedMembers(
                                 "founds", isFounding,
                                 "vote", raftId,
                                 "changes", revision,
+                                "moved", movedNodes.stream().map(ServerName::value).sorted().toList(),
                                 "nodes", entries))
+                .withValue("recoveryId", ConfigValueFactory.fromAnyRef(recoveryId.map(UUID::toString).orElse(null)))
                 .render(ConfigRenderOptions.concise().setFormatted(true));
     }
 

@@ -33,14 +33,17 @@ final class BindCheck {
         var reason = String.valueOf(e.getMessage());
         return new NodeStartupException(
                 "Cannot listen on %s:%d (%s): %s%s"
-                        .formatted(address, port, settingKey, reason, remedy(reason)),
+                        .formatted(address, port, settingKey, reason, remedy(reason, settingKey)),
                 e);
     }
 
     /** Suggests a fix for "Address already in use" and "Cannot assign requested address". */
-    private static String remedy(String reason) {
+    private static String remedy(String reason, String settingKey) {
         if (reason.contains("in use")) {
             return ". Stop the process using the port (see ss -ltnp), or choose another port";
+        }
+        if (reason.contains("assign") && settingKey.startsWith("belay.cluster.")) {
+            return ". No local NIC has that address. If it has changed, stop the node and run: belay cluster set-address <node>=<address>. With a static node list, fix the address or belay.node.name in the configuration";
         }
         return reason.contains("assign")
                 ? ". No local NIC has that address. Fix the address or belay.node.name in the configuration"

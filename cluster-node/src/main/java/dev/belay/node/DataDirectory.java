@@ -1,5 +1,8 @@
 package dev.belay.node;
 
+import dev.belay.config.NodeSettings;
+import java.util.Optional;
+import dev.belay.config.SavedMembers;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.config.NodeStartupException;
@@ -107,24 +110,37 @@ final class DataDirectory {
 
     /** Prevents two processes from acting as the same node. */
     private static void lock(Path directory) throws IOException {
-        var channel =
-                FileChannel.open(
-                        directory.resolve("lock"),
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE);
-        if (channel.tryLock() == null) {
-            throw new NodeStartupException(
+        LOCK_CHANNELS.add(tryLock(directory).orElseThrow(() -> new NodeStartupException(
                     "Data directory %s is in use by another process. Stop that process, or give this node its own directory"
-                            .formatted(directory));
+                            .formatted(directory))));
+    }
+
+    /** Returns the channel that holds the lock, or empty if another process has the lock. */
+    static Optional<FileChannel> tryLock(Path directory) throws IOException {
+        var channel = FileChannel.open(directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        if (channel.tryLock() == null) {
+            channel.close();
+            return Optional.empty();
         }
-        LOCK_CHANNELS.add(channel);
+        return Optional.of(channel);
+    }
+
+    /** Rejects settings that were read before the lock's previous holder changed the member list. */
+    static void requireCurrentMembers(NodeSettings settings) {
+        try {
+            if (!SavedMembers.read(settings.dataDir()).equals(settings.savedMembers())) {
+                throw new NodeStartupException("The node list has just changed. Try again");
+            }
+        } catch (IOException e) {
+            throw startupFailure(settings.dataDir(), e);
+        }
     }
 
     /**
      * Rejects another node's directory. With the wrong Raft data, this node could vote twice in an
      * election.
      */
-    private static void checkOwner(Path directory, String nodeName) throws IOException {
+    static void checkOwner(Path directory, String nodeName) throws IOException {
         var file = directory.resolve(OWNER_FILE);
         var owner = Files.exists(file) ? Files.readString(file).strip().split(" ")[0] : nodeName;
         if (!owner.equals(nodeName)) {
@@ -134,7 +150,7 @@ final class DataDirectory {
         }
     }
 
-    private static void requireSupportedVersion(Path directory) throws IOException {
+    static void requireSupportedVersion(Path directory) throws IOException {
         var required = RequiredClusterVersion.read(directory);
         if (required.version() > ClusterVersion.NEWEST) {
             throw new NodeStartupException(

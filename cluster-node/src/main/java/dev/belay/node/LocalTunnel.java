@@ -1,5 +1,11 @@
 package dev.belay.node;
 
+import java.io.IOException;
+import org.slf4j.LoggerFactory;
+import java.nio.file.Path;
+import dev.belay.tunnel.TunnelPeer;
+import dev.belay.tunnel.TunnelPlan;
+import java.util.function.UnaryOperator;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.os.PeriodicTask;
@@ -52,6 +58,8 @@ public final class LocalTunnel {
                         LocalTunnel::runCommand,
                         new TunnelFirewall(
                                 LocalTunnel::runCommand, firewallPorts(settings, localAddress)));
+        // An operator may have changed addresses in the node list while this node was stopped.
+        updatePeers(settings, peers -> peers.stream().map(peer -> HostAddress.ipv4Of(settings.nodeDirectory(), peer.name()).map(peer::withAddress).orElse(peer)).toList());
         tunnel.start();
         new PeriodicTask("tunnel", "maintain the tunnel", tunnel::poll).start();
         return tunnel;
@@ -67,6 +75,28 @@ public final class LocalTunnel {
         } catch (UnknownHostException _) {
             return Optional.empty();
         }
+    }
+
+    /** Changes the saved peers before the tunnel starts. A failure is only logged. */
+    public static void updatePeers(NodeSettings settings, UnaryOperator<List<TunnelPeer>> change) {
+        try {
+            var plan = TunnelPlan.read(peersFile(settings));
+            var peers = change.apply(plan.peers());
+            if (!peers.equals(plan.peers())) {
+                new TunnelPlan(plan.version(), peers, plan.portsClosed()).write(peersFile(settings));
+            }
+        } catch (IOException e) {
+            LoggerFactory.getLogger(LocalTunnel.class).warn("cannot update the tunnel peer list: {}", e.getMessage());
+        }
+    }
+
+    public static boolean isInUse(NodeSettings settings) throws IOException {
+        var plan = TunnelPlan.read(peersFile(settings));
+        return plan.portsClosed() || !plan.peers().isEmpty();
+    }
+
+    private static Path peersFile(NodeSettings settings) {
+        return settings.dataDir().resolve(DIRECTORY).resolve("peers");
     }
 
     private static String findWireGuardGo(String configuredPath) {

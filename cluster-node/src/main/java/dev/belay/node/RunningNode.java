@@ -130,6 +130,7 @@ public final class RunningNode {
                         LOG.warn("belay.fencing.agents has an entry for unknown node {}", name));
         ProcessPriority.raise();
         DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
+        DataDirectory.requireCurrentMembers(settings);
         // Encryption must be set up before anything is sent to other nodes.
         var tunnel = LocalTunnel.start(settings);
         // Renew the lease through other nodes until the local journal is up. The journal starts so
@@ -267,8 +268,8 @@ public final class RunningNode {
         }
     }
 
-    private static JournalSettings journalSettings(NodeSettings settings) {
-        var directory = settings.dataDir().resolve("journal");
+    static JournalSettings journalSettings(NodeSettings settings) {
+        var directory = settings.journalDir(settings.recoveryId());
         int port = settings.intValue("journal.port");
         var savedMembers = settings.savedMembers();
         if (savedMembers.isEmpty()) {
@@ -297,6 +298,7 @@ public final class RunningNode {
                         ownRaftId.isEmpty() ? settings.self().name().value() : ownRaftId,
                         voters,
                         directory)
+                .withRecoveryId(settings.recoveryId())
                 .withBootstrapMode(
                         savedMembers.get().isFounding()
                                 ? BootstrapMode.CREATE
@@ -434,7 +436,7 @@ public final class RunningNode {
                                 disarmCountdown,
                                 serverServices,
                                 actorsStarted),
-                        "belay",
+                        settings.actorSystemName(),
                         ActorSystemSetup.create(
                                 BootstrapSetup.create(settings.pekkoConfig()),
                                 new JournalSetup(journal),

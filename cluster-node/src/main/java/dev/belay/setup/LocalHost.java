@@ -1,5 +1,7 @@
 package dev.belay.setup;
 
+import dev.belay.config.InvalidConfigException;
+import dev.belay.config.NodeStartupException;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -52,7 +54,7 @@ final class LocalHost {
         try {
             action.run();
             return 0;
-        } catch (SetupException | IOException | ConfigException e) {
+        } catch (SetupException | IOException | ConfigException | InvalidConfigException | NodeStartupException e) {
             err.println("belay: " + e.getMessage());
             err.flush();
             return 1;

@@ -24,4 +24,8 @@ public record TunnelPeer(
     TunnelPeer withRotatedKey() {
         return new TunnelPeer(name, address, nextKey.orElse(key), requiresEncryption);
     }
+
+    public TunnelPeer withAddress(String newAddress) {
+        return new TunnelPeer(name, newAddress, key, requiresEncryption, nextKey);
+    }
 }

@@ -919,7 +919,8 @@ public final class FakeCluster
     private MembershipResource.MembershipContext membershipContext() {
         return new MembershipResource.MembershipContext(
                 true,
-                node -> node.equals(ALPHA) ? Optional.of("alpha may run VMs") : Optional.empty());
+                node -> node.equals(ALPHA) ? Optional.of("alpha may run VMs") : Optional.empty(),
+                Optional.empty());
     }
 
     /** Returns the real routes of all features, backed by this cluster. */

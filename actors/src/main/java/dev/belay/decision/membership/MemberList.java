@@ -47,6 +47,10 @@ public record MemberList(
             return !raftId.isEmpty();
         }
 
+        public Member withAddress(String newAddress) {
+            return new Member(name, witness, newAddress, raftId);
+        }
+
         Member withRaftId(String newRaftId) {
             return new Member(name, witness, address, newRaftId);
         }

@@ -43,4 +43,11 @@ public sealed interface MembershipEvent extends JournalEvent {
     record NodeRemoved(
             Instant at, ServerName name, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
+
+    /** An operator gave up all nodes but one (safety rule 36). Unused join tokens become invalid. */
+    record ClusterRecovered(Instant at, Member survivor, List<ServerName> lostNodes)
+            implements MembershipEvent {}
+
+    record NodeAddressChanged(Instant at, ServerName name, String address)
+            implements MembershipEvent {}
 }

@@ -44,4 +44,7 @@ public sealed interface MembershipInput {
      */
     record Remove(ServerName name, @WireName("busy") Optional<String> removalBlocker)
             implements MembershipInput {}
+
+    /** Records the address on which a node now listens. */
+    record SetAddress(ServerName name, String address) implements MembershipInput {}
 }

@@ -79,6 +79,11 @@ public final class MembershipStateMachine {
                         new MaxVotersSet(
                                 at, maxVoters, assignment.nodes(), assignment.raftIdsIssued()));
             }
+            // Duplicates are allowed, because nodes that swap addresses report them one by one.
+            case MembershipInput.SetAddress(var name, var address) ->
+                    members.node(name).filter(node -> !node.address().equals(address)).isPresent()
+                            ? accepted(new MembershipEvent.NodeAddressChanged(at, name, address))
+                            : new Ignored<>("address unchanged, or not a member");
             case MembershipInput.Remove(var name, var removalBlocker) ->
                     onRemove(members, at, name, removalBlocker);
         };
@@ -259,6 +264,12 @@ public final class MembershipStateMachine {
                             maxVoters,
                             members.invitations(),
                             members.formerNames());
+            case MembershipEvent.ClusterRecovered(_, var survivor, var lostNodes) ->
+                    new MemberList(members.version() + 1, List.of(survivor), members.raftIdsIssued() + 1, members.maxVoters(), List.of(),
+                            Stream.concat(members.formerNames().stream(), lostNodes.stream()).filter(name -> !name.equals(survivor.name())).distinct().toList());
+            case MembershipEvent.NodeAddressChanged(_, var name, var address) ->
+                    new MemberList(members.version() + 1, members.nodes().stream().map(node -> node.name().equals(name) ? node.withAddress(address) : node).toList(),
+                            members.raftIdsIssued(), members.maxVoters(), members.invitations(), members.formerNames());
             case NodeRemoved(_, var name, var nodes, var raftIdsIssued) ->
                     new MemberList(
                             members.version() + 1,

@@ -102,15 +102,21 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
 
     /** Prompts the user, and throws unless the user answers yes. */
     public void requireConfirmation(String question) {
-        var terminal = Optional.ofNullable(System.console()).filter(Console::isTerminal);
-        if (terminal.map(console -> console.readLine("%s [y/N] ", question))
-                .filter(input -> input.strip().matches("(?i)y|yes"))
-                .isEmpty()) {
+        if (!isConfirmed(question)) {
             throw new CliException(
-                    terminal.isEmpty()
+                    terminal().isEmpty()
                             ? question + " Nothing was changed."
                             : "Nothing was changed.",
                     "To confirm without a prompt, add --yes.");
         }
+    }
+
+    /** Asks the user, and returns false if there is no terminal. */
+    public static boolean isConfirmed(String question) {
+        return terminal().map(console -> console.readLine("%s [y/N] ", question)).filter(input -> input.strip().matches("(?i)y|yes")).isPresent();
+    }
+
+    private static Optional<Console> terminal() {
+        return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.encryption;
 
+import dev.belay.config.HostAddress;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
@@ -81,9 +82,10 @@ final class EncryptionSync {
                         .filter(node -> !node.equals(self))
                         .collect(Collectors.toCollection(HashSet::new));
         boolean allPeersReachable = peers.stream().allMatch(model::isReachable);
+        var desired = withListedAddresses(state);
         peers.addAll(
-                removedPeers.pollPeersToKeep(tunnel.removedPeers(state, nodes), this::queryVoters));
-        tunnel.advanceConfiguration(self, state, peers, allPeersReachable);
+                removedPeers.pollPeersToKeep(tunnel.removedPeers(desired, nodes), this::queryVoters));
+        tunnel.advanceConfiguration(self, desired, peers, allPeersReachable);
         var localKey = tunnel.nodeKey(self, peers.size(), state.enabled());
         if (localKey.isPresent() && !state.keyOf(self).equals(localKey)) {
             submit(new EncryptionInput.PublishKey(localKey.get()));
@@ -105,6 +107,15 @@ final class EncryptionSync {
         return members.isFounded() && members.node(self).isEmpty()
                 ? members.nodes().stream().map(Member::name).toList()
                 : nodeDirectory.nodes().stream().map(Node::name).toList();
+    }
+
+    /**
+     * Prefers the addresses in the node list to the published ones. A node whose address has changed
+     * needs the tunnel before it can publish that.
+     */
+    private EncryptionState withListedAddresses(EncryptionState state) {
+        var keys = state.keys().stream().map(key -> new EncryptionState.NodeKey(key.node(), HostAddress.ipv4Of(nodeDirectory, key.node().value()).orElse(key.address()), key.key(), key.sendsEncrypted(), key.portsClosed(), key.nextKey())).toList();
+        return new EncryptionState(state.version(), state.enabled(), state.mayClosePlaintextPorts(), keys, state.pendingRotations());
     }
 
     private Optional<Set<String>> queryVoters() {

@@ -75,7 +75,8 @@ public final class MembershipFeature {
                                         node.reader().view().quorum(),
                                         model.server(name).orElseGet(ServerState.Unknown::new),
                                         model.mayBeRunningVms(name))
-                                .refusalReason(node.reader().vms()));
+                                .refusalReason(node.reader().vms()),
+                node.settings().recoveryId());
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.belay.feature.membership;
 
+import java.util.UUID;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
@@ -69,15 +70,17 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     record JoinResponse(
             @WireName("changes") long membershipVersion,
             List<Member> nodes,
-            Optional<EncryptionState> encryption) {
+            Optional<EncryptionState> encryption,
+            Optional<String> recoveryId) {
         static JoinResponse of(
                 MemberList memberList,
                 MembershipInput.Join command,
-                Optional<EncryptionState> encryption) {
+                Optional<EncryptionState> encryption,
+            Optional<String> recoveryId) {
             return new JoinResponse(
                     memberList.version(),
                     memberList.nodes(),
-                    encryption.map(state -> withoutRemovedNodes(state, memberList, command)));
+                    encryption.map(state -> withoutRemovedNodes(state, memberList, command)), recoveryId);
         }
 
         /**
@@ -112,7 +115,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
      * @param removalRefusal returns why a node cannot be removed yet
      */
     public record MembershipContext(
-            boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal) {}
+            boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal, Optional<UUID> recoveryId) {}
 
     private record JoinRequest(
             MembershipInput.Join command, Optional<EncryptionInput.Admit> keyRegistration) {}
@@ -233,7 +236,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                 replacementRefusal),
                         "Retrying is safe: the same token and name give the same result");
         var updatedEncryption = registerKey(neededRegistration);
-        return Responses.json(200, JoinResponse.of(memberList, command, updatedEncryption));
+        return Responses.json(200, JoinResponse.of(memberList, command, updatedEncryption, context.recoveryId().map(UUID::toString)));
     }
 
     /**

@@ -34,6 +34,7 @@ final class MembershipSync {
     /** At one poll per second, this outlasts any Raft configuration change. */
     private static final int POLLS_TO_CONFIRM_REVOCATION = 30;
 
+    private static final int ADDRESS_CHANGE_CLUSTER_VERSION = 4;
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
@@ -87,8 +88,12 @@ final class MembershipSync {
             LOG.info("cluster.voters applied: up to {} nodes will vote", pendingMaxVoters);
             pendingMaxVoters = 0;
         }
-        if (members.version() > savedMembers.revision()) {
+        if (members.isFounded() && members.version() >= savedMembers.revision() && !savedMembers.updatedFrom(members).equals(savedMembers)) {
             applyMembers(members);
+        }
+        // Each node reports only its own address, so that a typing error on one node cannot spread.
+        if (savedMembers.movedNodes().contains(savedMembers.self()) && journal.clusterVersion() >= ADDRESS_CHANGE_CLUSTER_VERSION) {
+            boolean _ = tryCommit(new MembershipInput.SetAddress(savedMembers.self(), settings.self().address()));
         }
         if (savedMembers.raftId().isEmpty()) {
             reconcileNonVoter();
@@ -159,18 +164,18 @@ final class MembershipSync {
 
     private void applyMembers(MemberList members) {
         LOG.info("cluster members: {}", members.nodes().stream().map(Member::name).toList());
-        save(
-                new SavedMembers(
-                        savedMembers.self(),
-                        false,
-                        savedMembers.raftId(),
-                        members.version(),
-                        members.nodes()));
+        var previous = savedMembers;
+        save(previous.updatedFrom(members));
+        if (savedMembers.nodes().stream().anyMatch(node -> !previous.addressOf(node.name()).orElse(node.address()).equals(node.address()))) {
+            // Raft connections keep their addresses for as long as the process runs.
+            LOG.warn("a node's address has changed; restarting the node process");
+            restart.run();
+        }
         if (members.node(savedMembers.self()).isPresent()) {
             settings.nodeDirectory()
                     .update(
                             SavedMembers.toNodes(
-                                    members.nodes(), settings.nodeDirectory().selfNode().port()));
+                                    savedMembers.nodes(), settings.nodeDirectory().selfNode().port()));
         }
     }
 
@@ -208,13 +213,7 @@ final class MembershipSync {
      * non-voter.
      */
     private void saveRaftId(String raftId) {
-        save(
-                new SavedMembers(
-                        savedMembers.self(),
-                        false,
-                        raftId,
-                        savedMembers.revision(),
-                        savedMembers.nodes()));
+        save(savedMembers.withRaftId(raftId));
     }
 
     private void save(SavedMembers updated) {

@@ -162,6 +162,9 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(415, MembershipInput.Join.class, since(2));
         registry.nested(416, MembershipInput.Remove.class, since(2));
         registry.nested(417, MembershipInput.SetMaxVoters.class, since(2));
+        registry.persisted(930, "cluster.ClusterRecovered/1", MembershipEvent.ClusterRecovered.class, since(4));
+        registry.persisted(931, "cluster.NodeAddressChanged/1", MembershipEvent.NodeAddressChanged.class, since(4));
+        registry.nested(932, MembershipInput.SetAddress.class, since(4));
         registry.nested(410, ClusterInput.Disarm.class);
         registry.nested(411, ClusterInput.Arm.class);
         registerEncryptionTypes(registry);

@@ -444,6 +444,10 @@ class StoredTypesTest {
                 new MembershipEvent.NodeRemoved(TIMESTAMP, ALPHA, List.of(member), 2),
                 "cluster.VotersChosen/1",
                 new MembershipEvent.MaxVotersSet(TIMESTAMP, 5, List.of(member), 2),
+                "cluster.ClusterRecovered/1",
+                new MembershipEvent.ClusterRecovered(TIMESTAMP, member, List.of(new ServerName("bravo"))),
+                "cluster.NodeAddressChanged/1",
+                new MembershipEvent.NodeAddressChanged(TIMESTAMP, ALPHA, "10.0.1.11"),
                 "cluster.state.Roster/1",
                 new MemberList(
                         7,

@@ -129,7 +129,8 @@ class PausedLeaderTest {
                 Duration.ofSeconds(8),
                 settings.attemptTimeout(),
                 settings.requestTimeout(),
-                settings.snapshotThreshold());
+                settings.snapshotThreshold(),
+                settings.recoveryId());
     }
 
     private TestVoters createVoters(List<Integer> ports, boolean joinExistingGroup) {

@@ -52,7 +52,7 @@ class WipedVoterTest {
             assertThat(
                             voters.directory("b")
                                     .resolve("raft")
-                                    .resolve(RatisConfig.GROUP_ID.getUuid() + ""))
+                                    .resolve(RatisConfig.DEFAULT_GROUP_ID.getUuid() + ""))
                     .doesNotExist();
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -104,7 +104,7 @@ class WipedVoterTest {
             assertThat(
                             voters.directory("b")
                                     .resolve("raft")
-                                    .resolve(RatisConfig.GROUP_ID.getUuid() + ""))
+                                    .resolve(RatisConfig.DEFAULT_GROUP_ID.getUuid() + ""))
                     .doesNotExist();
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -284,7 +284,7 @@ class WipedVoterTest {
             Files.createDirectories(
                     voters.directory("c")
                             .resolve("raft")
-                            .resolve(RatisConfig.GROUP_ID.getUuid().toString())
+                            .resolve(RatisConfig.DEFAULT_GROUP_ID.getUuid().toString())
                             .resolve("current"));
             voters.names().forEach(voters::startVoter);
             appendEvent(voters.journal("a"), 1);

@@ -410,7 +410,7 @@ public final class JournalClient implements AutoCloseable {
                 RaftClientRequest.newBuilder()
                         .setClientId(ratisClient.getId())
                         .setServerId(voter)
-                        .setGroupId(RatisConfig.GROUP_ID)
+                        .setGroupId(RatisConfig.groupId(settings))
                         .setCallId(callIds.incrementAndGet())
                         .setMessage(Message.valueOf(content))
                         .setType(RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX))

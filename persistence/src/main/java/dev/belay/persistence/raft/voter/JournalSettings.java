@@ -1,5 +1,7 @@
 package dev.belay.persistence.raft.voter;
 
+import java.util.Optional;
+import java.util.UUID;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,6 +17,7 @@ import java.util.Map;
  * @param requestTimeout the limit for all attempts together. When it expires, a read fails and a
  *     write is reported as having an unknown outcome.
  * @param snapshotThreshold the number of Raft entries between snapshots
+ * @param recoveryId the Raft group ID of a recovered cluster, which locks out its former nodes
  */
 @RecordBuilder
 public record JournalSettings(
@@ -26,7 +29,8 @@ public record JournalSettings(
         Duration electionTimeoutMax,
         Duration attemptTimeout,
         Duration requestTimeout,
-        long snapshotThreshold) {
+        long snapshotThreshold,
+        Optional<UUID> recoveryId) {
 
     /** Specifies how a voter without a log joins the Raft group. */
     public enum BootstrapMode {
@@ -65,7 +69,8 @@ public record JournalSettings(
                 Duration.ofMillis(400),
                 Duration.ofSeconds(1),
                 Duration.ofSeconds(5),
-                20_000);
+                20_000,
+                Optional.empty());
     }
 
     public JournalSettings withElectionTimeouts(Duration min, Duration max) {
@@ -84,6 +89,10 @@ public record JournalSettings(
 
     public JournalSettings withSnapshotThreshold(long entries) {
         return JournalSettingsBuilder.builder(this).snapshotThreshold(entries).build();
+    }
+
+    public JournalSettings withRecoveryId(Optional<UUID> id) {
+        return JournalSettingsBuilder.builder(this).recoveryId(id).build();
     }
 
     public JournalSettings withBootstrapMode(BootstrapMode mode) {

@@ -48,7 +48,7 @@ final class LeadershipTransfer {
                     new TransferLeadershipRequest(
                             ClientId.randomId(),
                             server.getId(),
-                            RatisConfig.GROUP_ID,
+                            RatisConfig.groupId(server),
                             1,
                             target,
                             timeout.toMillis());

@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft.voter;
 
+import org.apache.ratis.server.RaftServer;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.time.Duration;
@@ -21,11 +22,11 @@ import org.apache.ratis.util.TimeDuration;
 /** Translates {@link JournalSettings} into Apache Ratis configuration. */
 public final class RatisConfig {
     /**
-     * The Raft group ID, which is the same in every cluster. Increment it whenever the meaning of a
+     * The Raft group ID of every cluster that was never recovered. Increment it whenever the meaning of a
      * command changes, so that incompatible voters never share a group. {@link VoterDirectory} then
      * migrates the existing log to the new ID.
      */
-    public static final RaftGroupId GROUP_ID =
+    public static final RaftGroupId DEFAULT_GROUP_ID =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000002"));
 
     /**
@@ -47,8 +48,22 @@ public final class RatisConfig {
 
     private RatisConfig() {}
 
+    static RaftGroupId groupId(JournalSettings settings) {
+        return settings.recoveryId().map(RaftGroupId::valueOf).orElse(DEFAULT_GROUP_ID);
+    }
+
+    /** Returns the ID of the server's group, or the default ID if it has no group yet. */
+    static RaftGroupId groupId(RaftServer server) {
+        for (var id : server.getGroupIds()) {
+            if (!id.equals(LEGACY_GROUP_ID)) {
+                return id;
+            }
+        }
+        return DEFAULT_GROUP_ID;
+    }
+
     static RaftGroup group(JournalSettings settings) {
-        return RaftGroup.valueOf(GROUP_ID, peers(VoterConfiguration.of(settings.voters())));
+        return RaftGroup.valueOf(groupId(settings), peers(VoterConfiguration.of(settings.voters())));
     }
 
     static List<RaftPeer> peers(VoterConfiguration configuration) {

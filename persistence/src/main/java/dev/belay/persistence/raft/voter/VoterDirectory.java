@@ -18,10 +18,12 @@ final class VoterDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(VoterDirectory.class);
 
     private final Path directory;
+    private final RaftGroupId groupId;
     private final FreshnessCounters freshnessCounters;
 
-    VoterDirectory(Path directory) {
-        this.directory = directory;
+    VoterDirectory(JournalSettings settings) {
+        directory = settings.directory();
+        groupId = RatisConfig.groupId(settings);
         freshnessCounters = new FreshnessCounters(directory.resolve("voters-ages"));
     }
 
@@ -35,7 +37,7 @@ final class VoterDirectory {
     }
 
     private Path raftDirectory() {
-        return raftDirectory(RatisConfig.GROUP_ID);
+        return raftDirectory(groupId);
     }
 
     private Path raftDirectory(RaftGroupId group) {
@@ -56,6 +58,10 @@ final class VoterDirectory {
 
     Path logDirectory() {
         return raftDirectory().resolve("current");
+    }
+
+    Path snapshotDirectory() {
+        return raftDirectory().resolve("sm");
     }
 
     boolean hasLog() {

@@ -63,7 +63,7 @@ final class VoterMonitor {
      */
     void poll() {
         try {
-            var division = server.getDivision(RatisConfig.GROUP_ID);
+            var division = server.getDivision(RatisConfig.groupId(settings));
             previousCommitIndex = commitIndex;
             commitIndex = division.getRaftLog().getLastCommittedIndex();
             checkDisk(division);
@@ -124,7 +124,7 @@ final class VoterMonitor {
      */
     private Set<String> followersWithEntry(long index) {
         try {
-            var division = server.getDivision(RatisConfig.GROUP_ID);
+            var division = server.getDivision(RatisConfig.groupId(settings));
             var role = division.getInfo().getRoleInfoProto();
             var matchIndexes = division.getInfo().getFollowerMatchIndices();
             var followers = role.getLeaderInfo().getFollowerInfoList();

@@ -65,7 +65,7 @@ public final class VoterPeer implements AutoCloseable {
         ExitUtils.disableSystemExit();
         ExitUtils.setTerminateOnUncaughtException(false);
         checkPortFree(address(settings));
-        var peer = new VoterPeer(settings, new VoterDirectory(settings.directory()), listener);
+        var peer = new VoterPeer(settings, new VoterDirectory(settings), listener);
         if (peer.diskSpace.startupProblem().isEmpty()) {
             peer.open();
         }
@@ -107,7 +107,7 @@ public final class VoterPeer implements AutoCloseable {
                 RaftServer.newBuilder()
                         .setServerId(RaftPeerId.valueOf(settings.node()))
                         .setProperties(properties)
-                        .setParameters(VoterRpc.parameters(votingPermit))
+                        .setParameters(VoterRpc.parameters(votingPermit, settings))
                         .setStateMachine(stateMachine);
         boolean hasLog = directory.hasLog();
         if (hasLog) {
@@ -136,7 +136,7 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     private boolean isInConfiguration(RaftServer newServer) throws IOException {
-        return VoterConfiguration.of(newServer.getDivision(RatisConfig.GROUP_ID).getRaftConf())
+        return VoterConfiguration.of(newServer.getDivision(RatisConfig.groupId(settings)).getRaftConf())
                 .allVoterIds()
                 .contains(settings.node());
     }
@@ -166,11 +166,11 @@ public final class VoterPeer implements AutoCloseable {
      */
     private RaftGroup initialGroup(boolean resync) {
         if (resync) {
-            return RaftGroup.valueOf(RatisConfig.GROUP_ID);
+            return RaftGroup.valueOf(RatisConfig.groupId(settings));
         }
         return settings.bootstrapMode() == JournalSettings.BootstrapMode.CREATE
                 ? RaftGroup.valueOf(
-                        RatisConfig.GROUP_ID,
+                        RatisConfig.groupId(settings),
                         RatisConfig.peers(
                                 VoterConfiguration.of(
                                         Map.of(
@@ -306,7 +306,7 @@ public final class VoterPeer implements AutoCloseable {
 
     public boolean isLeader() {
         try {
-            return server().getDivision(RatisConfig.GROUP_ID).getInfo().isLeader();
+            return server().getDivision(RatisConfig.groupId(settings)).getInfo().isLeader();
         } catch (IOException e) {
             return false;
         }
@@ -314,18 +314,18 @@ public final class VoterPeer implements AutoCloseable {
 
     public @Nullable RaftPeerId leader() {
         try {
-            return server().getDivision(RatisConfig.GROUP_ID).getInfo().getLeaderId();
+            return server().getDivision(RatisConfig.groupId(settings)).getInfo().getLeaderId();
         } catch (IOException e) {
             return null;
         }
     }
 
     public VoterConfiguration configuration() throws IOException {
-        return VoterConfiguration.of(server().getDivision(RatisConfig.GROUP_ID).getRaftConf());
+        return VoterConfiguration.of(server().getDivision(RatisConfig.groupId(settings)).getRaftConf());
     }
 
     public List<String> voterIds() throws IOException {
-        return voterIds(server().getDivision(RatisConfig.GROUP_ID));
+        return voterIds(server().getDivision(RatisConfig.groupId(settings)));
     }
 
     /**
@@ -364,7 +364,7 @@ public final class VoterPeer implements AutoCloseable {
             return !ExitUtils.isTerminated();
         }
         try {
-            return server().getDivision(RatisConfig.GROUP_ID).getInfo().isAlive()
+            return server().getDivision(RatisConfig.groupId(settings)).getInfo().isAlive()
                     && !ExitUtils.isTerminated();
         } catch (IOException e) {
             return false;

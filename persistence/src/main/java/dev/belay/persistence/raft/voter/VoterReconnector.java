@@ -38,7 +38,7 @@ final class VoterReconnector {
 
     /** Replaces unresponsive connections. Call this periodically, from one thread at a time. */
     void poll() throws IOException {
-        var division = server.getDivision(RatisConfig.GROUP_ID);
+        var division = server.getDivision(RatisConfig.groupId(server));
         var info = division.getInfo();
         if (info.getLeaderId() != null || leaderLastSeen.isEmpty()) {
             leaderLastSeen = Optional.of(TimeMark.now());

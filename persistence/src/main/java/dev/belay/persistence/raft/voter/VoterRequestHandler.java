@@ -268,7 +268,7 @@ public final class VoterRequestHandler {
 
     private RaftServer.Division division() {
         try {
-            return server.getDivision(RatisConfig.GROUP_ID);
+            return server.getDivision(RatisConfig.groupId(server));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -292,7 +292,7 @@ public final class VoterRequestHandler {
                 RaftClientRequest.newBuilder()
                         .setClientId(clientId)
                         .setServerId(server.getId())
-                        .setGroupId(RatisConfig.GROUP_ID)
+                        .setGroupId(RatisConfig.groupId(server))
                         .setCallId(callIds.incrementAndGet())
                         .setMessage(Message.valueOf(command))
                         .setType(RaftClientRequest.writeRequestType())
@@ -361,7 +361,7 @@ public final class VoterRequestHandler {
                 new SetConfigurationRequest(
                         clientId,
                         server.getId(),
-                        RatisConfig.GROUP_ID,
+                        RatisConfig.groupId(server),
                         callIds.incrementAndGet(),
                         SetConfigurationRequest.Arguments.newBuilder()
                                 .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)

@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft.voter;
 
+import org.apache.ratis.protocol.RaftGroup;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationHandler;
@@ -45,6 +46,7 @@ final class VoterRpc implements RpcType {
     }
 
     private static final String PERMIT_KEY = "belay.voice";
+    private static final String GROUP_KEY = "belay.group";
     private static final String INACTIVE_MESSAGE =
             "This voter is inactive until it has verified that its data was not rolled back";
 
@@ -58,24 +60,27 @@ final class VoterRpc implements RpcType {
                     "startLeaderElection",
                     "readIndexAsync");
 
-    static Parameters parameters(VotingPermit permit) {
+    static Parameters parameters(VotingPermit permit, JournalSettings settings) {
         var parameters = new Parameters();
         parameters.put(PERMIT_KEY, permit, VotingPermit.class);
+        parameters.put(GROUP_KEY, RatisConfig.group(settings), RaftGroup.class);
         return parameters;
     }
 
     @Override
     public ServerFactory newFactory(Parameters parameters) {
         return new Factory(
-                new GrpcFactory(parameters), parameters.getNonNull(PERMIT_KEY, VotingPermit.class));
+                new GrpcFactory(parameters), parameters.getNonNull(PERMIT_KEY, VotingPermit.class), parameters.getNonNull(GROUP_KEY, RaftGroup.class));
     }
 
     private final class Factory implements ServerFactory {
         private final GrpcFactory grpc;
+        private final RaftGroup group;
         private final VotingPermit permit;
         private volatile @Nullable GrpcServicesImpl services;
 
-        private Factory(GrpcFactory grpc, VotingPermit permit) {
+        private Factory(GrpcFactory grpc, VotingPermit permit, RaftGroup group) {
+            this.group = group;
             this.grpc = grpc;
             this.permit = permit;
         }
@@ -105,6 +110,11 @@ final class VoterRpc implements RpcType {
                     (_, method, arguments) -> {
                         if (method.getName().equals("requestVote") && !permit.isGranted()) {
                             throw new IOException(INACTIVE_MESSAGE);
+                        }
+                        if (method.getName().equals("addRaftPeers")) {
+                            // Ratis keeps a voter's first address. The settings must come first,
+                            // because the Raft log may have addresses that have changed since.
+                            grpcServices.addRaftPeers(group.getPeers());
                         }
                         return delegate(grpcServices, method, arguments);
                     });
@@ -161,7 +171,7 @@ final class VoterRpc implements RpcType {
             @Override
             public long flushedIndex() {
                 try {
-                    return server.getDivision(RatisConfig.GROUP_ID).getRaftLog().getFlushIndex();
+                    return server.getDivision(RatisConfig.groupId(server)).getRaftLog().getFlushIndex();
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
@@ -169,7 +179,7 @@ final class VoterRpc implements RpcType {
 
             @Override
             public boolean isInTerm(long term) throws IOException {
-                var division = server.getDivision(RatisConfig.GROUP_ID);
+                var division = server.getDivision(RatisConfig.groupId(server));
                 return division.getInfo().getCurrentTerm() == term
                         && division.getRaftLog().loadMetadata().getTerm() >= term;
             }

@@ -87,12 +87,12 @@ class AcknowledgedEntriesTest {
                         .setServerId(RaftPeerId.valueOf("c"))
                         .setGroup(RatisConfig.group(settings))
                         .setProperties(RatisConfig.serverProperties(settings, "127.0.0.1", port))
-                        .setParameters(VoterRpc.parameters(permit))
+                        .setParameters(VoterRpc.parameters(permit, settings))
                         .setStateMachine(new BaseStateMachine())
                         .setOption(RaftStorage.StartupOption.FORMAT)
                         .build();
         voter.start();
-        division = voter.getDivision(RatisConfig.GROUP_ID);
+        division = voter.getDivision(RatisConfig.DEFAULT_GROUP_ID);
         raftLog = division.getRaftLog();
         channel = Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build();
     }
@@ -316,7 +316,7 @@ class AcknowledgedEntriesTest {
                 .setRequestorId(ByteString.copyFromUtf8(sender))
                 .setReplyId(ByteString.copyFromUtf8("c"))
                 .setRaftGroupId(
-                        RaftGroupIdProto.newBuilder().setId(RatisConfig.GROUP_ID.toByteString()))
+                        RaftGroupIdProto.newBuilder().setId(RatisConfig.DEFAULT_GROUP_ID.toByteString()))
                 .build();
     }
 }

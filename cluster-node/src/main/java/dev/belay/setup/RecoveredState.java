@@ -1,0 +1,106 @@
+package dev.belay.setup;
+
+import java.io.IOException;
+import java.time.Instant;
+import dev.belay.model.JournalEvent;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.decision.membership.MembershipStateMachine;
+import dev.belay.persistence.raft.OfflineJournal;
+import org.apache.pekko.persistence.typed.PersistenceId;
+import dev.belay.decision.membership.RecoveryEvents;
+import dev.belay.server.ServerEntity;
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerEventApplier;
+import dev.belay.decision.server.ServerState;
+import dev.belay.cluster.Singletons;
+import java.util.TreeMap;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.cluster.NodeDirectory.Node;
+
+/** Replays a copy of the cluster log, and appends the events of a recovery to that copy. */
+final class RecoveredState {
+    private final OfflineJournal journal;
+
+    /** This map and the next are keyed by persistence ID. */
+    private final Map<String, VmState> vms = new TreeMap<>();
+
+    private final Map<String, ServerState> servers = new TreeMap<>();
+    private MemberList members = MemberList.EMPTY;
+    private Instant lastChange = Instant.EPOCH;
+
+    RecoveredState(OfflineJournal journal) {
+        this.journal = journal;
+        journal.forEachEvent((id, event) -> {
+            apply(id, event);
+            if (event instanceof JournalEvent stored) {
+                lastChange = stored.at();
+            }
+        });
+    }
+
+    private void apply(String id, Object event) {
+        switch (event) {
+            case VmEvent change -> vms.put(id, VmEventHandler.apply(vms.getOrDefault(id, VmEventHandler.INITIAL_STATE), change));
+            case ServerEvent change -> servers.put(id, ServerEventApplier.apply(server(id), change));
+            case MembershipEvent change -> members = MembershipStateMachine.apply(members, change);
+            default -> {}
+        }
+    }
+
+    private ServerState server(String id) {
+        return servers.getOrDefault(id, ServerEventApplier.INITIAL_STATE);
+    }
+
+    /** Stops all VMs, fences all servers, and makes the survivor the only member. */
+    void recover(ServerState.Server survivor, String address, List<Node> lostNodes, Instant at) throws IOException {
+        journal.upgradeToNewestVersion();
+        for (var id : List.copyOf(vms.keySet())) {
+            if (vms.get(id) instanceof VmState.Present vm) {
+                append(id, RecoveryEvents.stopVm(vm, at));
+            }
+        }
+        var name = survivor.name();
+        var survivorId = PersistenceId.of(ServerEntity.KEY.name(), name.value()).id();
+        var lostNames = new LinkedHashSet<>(lostNodes.stream().map(Node::name).toList());
+        for (var id : List.copyOf(servers.keySet())) {
+            if (!id.equals(survivorId) && server(id) instanceof ServerState.Registered lost) {
+                lostNames.add(lost.server().name());
+                append(id, RecoveryEvents.fenceLostServer(lost, at));
+            }
+        }
+        append(survivorId, RecoveryEvents.resetSurvivor(server(survivorId), survivor, at));
+        var member = new MemberList.Member(name, false, address, name.value());
+        append(Singletons.MEMBERS.persistenceId(), List.of(new MembershipEvent.ClusterRecovered(at, member, List.copyOf(lostNames))));
+    }
+
+    private void append(String id, List<? extends JournalEvent> events) throws IOException {
+        for (var event : events) {
+            apply(id, event);
+            journal.append(id, event);
+        }
+    }
+
+    List<Vm> vms() {
+        return vms.values().stream().filter(VmState.Present.class::isInstance).map(state -> ((VmState.Present) state).vm()).toList();
+    }
+
+    MemberList members() {
+        return members;
+    }
+
+    boolean isEmpty() {
+        return servers.isEmpty();
+    }
+
+    /** Returns the time of the last event before the recovery. */
+    Instant lastChange() {
+        return lastChange;
+    }
+}

@@ -1,0 +1,163 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.persistence.raft.codec.CommandCodec;
+import java.util.Comparator;
+import dev.belay.os.Directories;
+import dev.belay.os.DurableFile;
+import org.apache.ratis.server.storage.FileInfo;
+import java.nio.file.Files;
+import java.io.IOException;
+import dev.belay.persistence.raft.store.JournalLogic;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.JournalStore;
+import java.util.List;
+import org.apache.ratis.util.MD5FileUtil;
+import java.util.Objects;
+import java.util.Optional;
+import java.nio.file.Path;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.ReplyCodec;
+import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
+import org.apache.ratis.util.SizeInBytes;
+import dev.belay.persistence.raft.store.SnapshotFile;
+import dev.belay.persistence.raft.store.StoreDirectory;
+import org.apache.ratis.server.protocol.TermIndex;
+import java.util.UUID;
+import dev.belay.persistence.raft.codec.Command;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
+import org.apache.ratis.server.raftlog.segmented.LogSegment;
+import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
+
+/**
+ * A working copy of a stopped voter's state, which can be extended and saved as the start of a new
+ * Raft group. The voter's own files are only read.
+ *
+ * <p>The copy includes the entries that the voter did not know to be committed, because the leader
+ * may have committed them and acted on them.
+ */
+public final class RaftLogCopy implements AutoCloseable {
+    private static final int ENTRIES_PER_COMMIT = 256;
+
+    private final Path workDirectory;
+    private final JournalStore store;
+    private final JournalLogic logic;
+    private TermIndex last;
+    private boolean hasOtherVoters;
+
+    private RaftLogCopy(Path workDirectory, JournalStore store) {
+        this.workDirectory = workDirectory;
+        this.store = store;
+        logic = new JournalLogic(store, List.of());
+        last = store.lastApplied().orElse(TermIndex.valueOf(0, -1));
+    }
+
+    public static boolean hasLog(JournalSettings settings) {
+        return new VoterDirectory(settings).hasLog();
+    }
+
+    /** Rebuilds the state from the snapshot and the log, because a crash can damage the store. */
+    public static RaftLogCopy read(JournalSettings settings) throws IOException {
+        var source = new VoterDirectory(settings);
+        var workDirectory = settings.directory().resolve("recovery.tmp");
+        Directories.delete(workDirectory);
+        var copy = new RaftLogCopy(workDirectory, new StoreDirectory(workDirectory).open(latestSnapshot(source)));
+        try {
+            copy.replay(source.logDirectory());
+            return copy;
+        } catch (IOException | RuntimeException e) {
+            copy.close();
+            throw new IOException("Cannot read the cluster log in %s: %s".formatted(settings.directory(), e.getMessage()), e);
+        }
+    }
+
+    private static Optional<SingleFileSnapshotInfo> latestSnapshot(VoterDirectory source) throws IOException {
+        if (!Files.exists(source.snapshotDirectory())) {
+            return Optional.empty();
+        }
+        try (var files = Files.list(source.snapshotDirectory())) {
+            return files.filter(file -> SimpleStateMachineStorage.SNAPSHOT_REGEX.matcher(file.toFile().getName()).matches())
+                    .map(file -> new SingleFileSnapshotInfo(new FileInfo(file, null), SimpleStateMachineStorage.getTermIndexFromSnapshotFile(file.toFile())))
+                    .max(Comparator.comparingLong(SingleFileSnapshotInfo::getIndex));
+        }
+    }
+
+    private void replay(Path logDirectory) throws IOException {
+        var configurationFile = logDirectory.resolve("raft-meta.conf");
+        if (Files.exists(configurationFile)) {
+            readVoters(LogEntryProto.parseFrom(Files.readAllBytes(configurationFile)));
+        }
+        try (var files = Files.list(logDirectory)) {
+            var segments = files.map(LogSegmentPath::matchLogSegment).filter(Objects::nonNull).sorted(Comparator.comparing(LogSegmentPath::getStartEnd)).toList();
+            for (var segment : segments) {
+                LogSegment.readSegmentFile(segment.getPath().toFile(), segment.getStartEnd(), SizeInBytes.valueOf(2L * RatisConfig.MAX_COMMAND_BYTES), CorruptionPolicy.EXCEPTION, null, this::replayEntry);
+            }
+        }
+    }
+
+    private void replayEntry(LogEntryProto entry) {
+        if (entry.getIndex() <= last.getIndex()) {
+            return;
+        }
+        if (entry.getIndex() != last.getIndex() + 1) {
+            throw new IllegalStateException("entry %d is missing".formatted(last.getIndex() + 1));
+        }
+        last = TermIndex.valueOf(entry);
+        if (entry.hasStateMachineLogEntry()) {
+            logic.apply(entry.getIndex(), entry.getStateMachineLogEntry().getLogData().toByteArray());
+        } else if (entry.hasConfigurationEntry()) {
+            readVoters(entry);
+        }
+        if (entry.getIndex() % ENTRIES_PER_COMMIT == 0) {
+            store.commit();
+        }
+    }
+
+    private void readVoters(LogEntryProto entry) {
+        var configuration = entry.getConfigurationEntry();
+        hasOtherVoters = configuration.getPeersCount() > 1 || configuration.getOldPeersCount() > 1;
+    }
+
+    /** Returns whether the latest Raft configuration has more than one voter. */
+    public boolean hasOtherVoters() {
+        return hasOtherVoters;
+    }
+
+    public JournalReply query(Query query) {
+        return logic.query(query);
+    }
+
+    /** Applies a command to the copy, and throws if it is rejected. */
+    public void apply(Command command) throws IOException {
+        last = TermIndex.valueOf(last.getTerm(), last.getIndex() + 1);
+        var request = CommandCodec.encode(new CommandCodec.Request(UUID.randomUUID(), command));
+        var reply = ReplyCodec.decode(logic.apply(last.getIndex(), request));
+        if (!(reply instanceof JournalReply.Done)) {
+            throw new IOException("The cluster log rejected a change: " + reply);
+        }
+    }
+
+    /**
+     * Durably saves the copy as a voter's snapshot. That voter has no Raft configuration yet, and
+     * takes it from its settings.
+     */
+    public void saveAs(JournalSettings settings) throws IOException {
+        var target = new VoterDirectory(settings);
+        var snapshot = Files.createDirectories(target.snapshotDirectory()).resolve(SimpleStateMachineStorage.getSnapshotFileName(last.getTerm(), last.getIndex()));
+        store.setLastApplied(last);
+        try (var view = store.openView()) {
+            SnapshotFile.write(view, snapshot);
+        }
+        MD5FileUtil.saveMD5File(snapshot.toFile(), MD5FileUtil.computeMd5ForFile(snapshot.toFile()));
+        DurableFile.write(target.logDirectory().resolve("raft-meta"), "term=" + last.getTerm() + "\nvotedFor=\n");
+        RaftFileSync.syncRecursively(settings.directory());
+        DurableFile.force(settings.directory().resolve(".."));
+    }
+
+    @Override
+    public void close() throws IOException {
+        store.closeWithoutCommit();
+        Directories.delete(workDirectory);
+    }
+}

@@ -1,0 +1,32 @@
+package dev.belay.system;
+
+import java.util.ArrayList;
+import java.io.IOException;
+import dev.belay.lab.Lab;
+import java.util.List;
+import java.nio.charset.StandardCharsets;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** Runs {@code belay cluster} commands on a lab node's own files and in its network namespace. */
+record OfflineCommands(Lab lab) {
+    /** Asserts the exit code, and returns the output. */
+    String run(String node, int exitCode, String arguments) throws IOException {
+        var command = new ArrayList<>(List.of("ip", "netns", "exec", lab.namespace(node)));
+        command.addAll(lab.nodeCommand().subList(0, lab.nodeCommand().indexOf("node")));
+        command.add("cluster");
+        command.addAll(List.of(arguments.split(" ", -1)));
+        command.addAll(List.of("--config", lab.configFile(node).toString()));
+        var process = Script.processBuilder(command.toArray(String[]::new)).start();
+        var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        System.out.println(output);
+        assertThat(process.onExit().join().exitValue()).as(output).isEqualTo(exitCode);
+        return output;
+    }
+
+    /** Recovers the cluster on a stopped node, and waits until that node is ready. */
+    void recover(String node) throws IOException {
+        assertThat(run(node, 0, "recover --yes")).contains("is now a single-node cluster");
+        lab.start(node);
+        lab.awaitReady(node, ClusterDriver.TIMEOUT);
+    }
+}
