@@ -46,7 +46,7 @@ final class Concerns {
                 impairedVms.stream().filter(vm -> !explainedVms.contains(vmName(vm))).toList();
         concerns.addAll(VmConcerns.of(unexplainedVms, conditions, view));
         cluster.failingBackups().forEach(plan -> concerns.add(BackupConcern.of(plan, conditions)));
-        concerns.addAll(cluster.notices());
+        concerns.addAll(SpeedRequirements.withoutExplainedLinks(cluster.notices(), concerns));
         concerns.addAll(VmConcerns.libvirtEditConcerns(cluster.vms(), view));
         RebalancePlanner.antiAffinityConcern(cluster).ifPresent(concerns::add);
         cluster.vms().stream()

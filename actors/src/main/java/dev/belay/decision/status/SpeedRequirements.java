@@ -1,5 +1,7 @@
 package dev.belay.decision.status;
 
+import java.util.stream.Stream;
+import java.util.List;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.Optional;
@@ -86,6 +88,17 @@ public record SpeedRequirements(ServerName self, Duration electionTimeout) {
                         "An fsync takes at least %d ms, and should stay well below %d ms. Failover takes longer, and VMs may pause while a new leader is elected."
                                 .formatted(latency.toMillis(), limit.toMillis()),
                         "Move belay.node.data-dir to an SSD, or to a disk that VMs do not write to."));
+    }
+
+    /** Omits the notices about links that already have a concern, such as for packet loss. */
+    static List<Concern> withoutExplainedLinks(List<Concern> notices, List<Concern> causes) {
+        var explainedIds =
+                causes.stream()
+                        .filter(cause -> cause.id().matches("network/.+/.+"))
+                        .map(cause -> cause.id().substring("network".length()))
+                        .flatMap(link -> Stream.of("latency" + link, "bandwidth" + link))
+                        .toList();
+        return notices.stream().filter(notice -> !explainedIds.contains(notice.id())).toList();
     }
 
     private Duration maxRoundTrip() {
