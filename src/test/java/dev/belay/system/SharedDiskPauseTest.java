@@ -93,7 +93,6 @@ class SharedDiskPauseTest {
             long epoch = epochs.getOrDefault(vm, 0L);
             cluster.awaitNewerEpoch(vm, epoch, guest);
             assertThat(cluster.epoch(vm)).as("no start failed").isEqualTo(epoch + 1);
-            System.out.println(cluster.lastFailoverReport(vm));
         });
     }
 

@@ -188,11 +188,6 @@ public final class RunningNode {
                 BuildVersion.current().release());
     }
 
-    /**
-     * Opens the TCP port on which other nodes probe this node directly, without Pekko.
-     *
-     * @param disarmCountdown tracks how much longer automatic failover is suspended
-     */
     private static List<ReplicaId> runningReplicaIds(ServerServices services) {
         return services.hypervisor().replicas().runningReplicas().stream()
                 .filter(ReplicaStatus::running)
@@ -200,6 +195,11 @@ public final class RunningNode {
                 .toList();
     }
 
+    /**
+     * Opens the TCP port on which other nodes probe this node directly, without Pekko.
+     *
+     * @param disarmCountdown tracks how much longer automatic failover is suspended
+     */
     private static LivenessPort openLivenessPort(
             NodeSettings settings,
             Optional<LeaseRenewer> leaseRenewer,
