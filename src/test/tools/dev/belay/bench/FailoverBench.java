@@ -21,10 +21,11 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Measure failover times and idle resource usage in a lab of two servers and a witness.",
-            "A full run takes 90 minutes. Run it on an idle machine.",
+            "A full run takes two hours. Run it on an idle machine.",
             "Names for --only: server, server-fenced, processes, processes-fenced, client, qemu, node,",
             "lockstep, lockstep-processes, lockstep-server, lockstep-server-led, lockstep-cut,",
-            "lockstep-pause, component, mirrored-write, maintenance, load, rest, start, journal."
+            "lockstep-pause, component, mirrored-write, slow-mirror, slow-secondary, maintenance,",
+            "load, rest, start, journal."
         })
 final class FailoverBench implements Callable<Integer> {
     private static final List<Benchmark> BENCHMARKS =
@@ -68,6 +69,14 @@ final class FailoverBench implements Callable<Integer> {
                             "mirrored-write",
                             "write latency with and without mirroring",
                             ComponentFailureBenchmark::measureMirroringOverhead),
+                    new Benchmark(
+                            "slow-mirror",
+                            "slow disk on the mirror's server",
+                            plan -> SlowPeerBenchmark.measure("COMPONENT", plan)),
+                    new Benchmark(
+                            "slow-secondary",
+                            "slow disk on the secondary's server",
+                            plan -> SlowPeerBenchmark.measure("SYSTEM", plan)),
                     new Benchmark("maintenance", "server evacuation", EvacuationBenchmark::measure),
                     new Benchmark("journal", "cluster log write", JournalBench::measureMetrics),
                     new Benchmark(
