@@ -157,6 +157,8 @@ class ExplorerTest {
                         // If the journal skips its precondition checks, invalid commands may be
                         // sent, but the receiving server rejects them.
                         Rule.JOURNAL_CHECKS_PRECONDITIONS,
+                        // The journal records no second copy for a suspect or fenced server.
+                        Rule.REARM_FROM_LEASE,
                         // Without the watchdog, the packet filter still blocks the guest's output
                         // when the lease expires.
                         Rule.WATCHDOG,

@@ -48,6 +48,10 @@ final class CounterexampleSearch {
             return WorldConfig.of(4, 3, level, disabledRules)
                     .withFenceAgentsAndSharedDisks(false, false);
         }
+        if (disabledRules.stream().anyMatch(rule -> rule.safetyDocSections().endsWith("34"))) {
+            // Only a VM with disks can be exempt from the lease.
+            return mirroredConfig(disabledRules).withFenceAgentsAndSharedDisks(false, false);
+        }
         return WorldConfig.of(2, 1, level, disabledRules)
                 .withFenceAgentsAndSharedDisks(true, disabledRules.stream().anyMatch(SHARED_DISK_RULES::contains))
                 .withOperatorChanges(disabledRules.contains(Rule.USE_FENCED_SERVER_LEASE_DURATION));

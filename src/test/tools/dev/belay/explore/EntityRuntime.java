@@ -1,5 +1,7 @@
 package dev.belay.explore;
 
+import dev.belay.decision.vm.state.OnlyCopy;
+import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.Decision;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmAction;
@@ -70,7 +72,7 @@ final class EntityRuntime {
                     new VmDecisionContext(
                             world.wallTime(), world.nodeName(entity.node), world.view);
             switch (VmStateMachine.decide(
-                    state, context, overstateProofIfRuleDisabled((VmInput) input))) {
+                    state, context, overstateProofIfRuleDisabled(state, (VmInput) input))) {
                 case Decision.Accepted<VmEvent, VmAction>(var events, var actions) ->
                         persistAndAct(entity, input, List.copyOf(events), actions, outcome);
                 case Decision.Ignored<VmEvent, VmAction> _ -> {}
@@ -90,12 +92,16 @@ final class EntityRuntime {
     }
 
     /**
-     * If {@link Rule#NO_LEASE_PROOF_IN_LOCKSTEP} is disabled, treats mere lease expiry as a
+     * If the rule that forbids it is disabled, treats mere lease expiry as a
      * confirmation that the server has terminated all its VMs.
      */
-    private VmInput overstateProofIfRuleDisabled(VmInput input) {
+    private VmInput overstateProofIfRuleDisabled(VmState state, VmInput input) {
+        var rule =
+                OnlyCopy.replica(state).isPresent()
+                        ? Rule.NO_LEASE_PROOF_FOR_ONLY_COPY
+                        : Rule.NO_LEASE_PROOF_IN_LOCKSTEP;
         return input instanceof VmInput.FenceProved(var server, var incarnation, var proof)
-                        && !config.isEnabled(Rule.NO_LEASE_PROOF_IN_LOCKSTEP)
+                        && !config.isEnabled(rule)
                 ? new VmInput.FenceProved(
                         server,
                         incarnation,
@@ -368,7 +374,7 @@ final class EntityRuntime {
                         reportedLostCount,
                         serverCount,
                         world.disarmPeriod.isEmpty(),
-                        UnreachablePairs.hostsOnlyUnreachablePairs(
+                        FutileFencing.isFutile(
                                 live,
                                 vm -> world.journal.vmState(config.vmIndex(vm)),
                                 this::isUnreachable),

@@ -82,8 +82,9 @@ final class HypervisorModel {
     }
 
     private boolean ignoresLease(QemuModel qemu) {
-        return qemu.role().isLockstepConfirmed()
-                && !server.config.isEnabled(Rule.ENFORCE_LEASE_IN_LOCKSTEP);
+        return server.exemptions.isExempt(qemu)
+                || (qemu.role().isLockstepConfirmed()
+                && !server.config.isEnabled(Rule.ENFORCE_LEASE_IN_LOCKSTEP));
     }
 
     void extendDeadlinesOfIncarnation(World world, Incarnation incarnation, int deadline) {
@@ -113,6 +114,7 @@ final class HypervisorModel {
      * process is down.
      */
     void fireWatchdogs(World world) {
+        server.exemptions.exemptAtLeaseExpiryIfRuleDisabled(world);
         if (!server.config.isEnabled(Rule.WATCHDOG)) {
             return;
         }
@@ -184,7 +186,7 @@ final class HypervisorModel {
                     server.onIncarnationInput(world, new IncarnationInput.CleanupFailed());
                     return;
                 }
-                qemus.clear();
+                qemus.removeIf(qemu -> !server.exemptions.survivesCleanup(qemu));
                 unreportedExits.clear();
                 server.pendingWork.clear();
                 server.onIncarnationInput(world, new IncarnationInput.CleanupCompleted());

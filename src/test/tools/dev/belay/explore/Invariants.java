@@ -1,5 +1,6 @@
 package dev.belay.explore;
 
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
@@ -47,6 +48,9 @@ final class Invariants {
             for (var qemu : server.hypervisor.qemus) {
                 if (!qemu.replicaId().vm().equals(name)) {
                     continue;
+                }
+                if (server.exemptions.isExempt(qemu)) {
+                    checkExemption(world, qemu.replicaId(), vmIndex);
                 }
                 if (server.hypervisor.isVisibleToClients(world, qemu)) {
                     activeReplica =
@@ -106,6 +110,18 @@ final class Invariants {
                             .formatted(
                                     world.config.vms().get(vmIndex),
                                     world.servers[serverIndex].name()));
+        }
+    }
+
+    /**
+     * Checks that the cluster would not take lease expiry as proof that an exempt replica has
+     * stopped. With a rule disabled this is skipped, so that the trace shows the resulting harm.
+     */
+    private static void checkExemption(World world, ReplicaId replicaId, int vmIndex) {
+        if (world.config.disabledRules().isEmpty()
+                && !OnlyCopy.replica(world.journal.vmState(vmIndex)).equals(Optional.of(replicaId))) {
+            throw new InvariantViolationException(
+                    replicaId + " needs no lease although it can be replaced");
         }
     }
 

@@ -452,11 +452,13 @@ final class PairModel {
     private void completeSync(PendingWork.Sync work, QemuModel qemu) {
         // Only lockstep needs this connection check. A mirror cannot miss any writes from this
         // stage on, because writes block while the mirror is unreachable.
-        if (work.purpose() == PairPurpose.LOCKSTEP && !isConnected(qemu)) {
+        if ((work.purpose() == PairPurpose.LOCKSTEP && !isConnected(qemu))
+                || !localServer.exemptions.tryEnd(world, qemu, work.secondary())) {
             failSync(work, asStandalone(qemu), true);
             return;
         }
-        updateQemu(qemu.withRole(work.sourceRoleAfterConfirmation()));
+        var rearmed = Objects.requireNonNull(localServer.hypervisor.find(work.replicaId()));
+        updateQemu(rearmed.withRole(work.sourceRoleAfterConfirmation()));
         localServer.pendingWork.remove(work);
         report(new ReplicaInput.SyncCompleted(work.replicaId(), work.secondary(), List.of()));
     }

@@ -76,7 +76,9 @@ final class RandomWalk {
             scheduler.fenceAgentBehavior = FairScheduler.FenceAgentBehavior.WORKS;
             afterRepair = true;
             scheduler.converge(scheduler::repairAllFaults);
-            checkPermanentServerLoss(scheduler);
+            if (!config.hasLocalDisks()) {
+                checkPermanentServerLoss(scheduler);
+            }
             return Optional.empty();
         } catch (InvariantViolationException e) {
             return Optional.of(

@@ -79,6 +79,20 @@ public enum Rule {
     FINISH_CLEANUP_BEFORE_REPORT("CLEAN_BEFORE_SUCCESSION", "1"),
     /** A shared disk is written without its lock. */
     DISK_LOCK("DISK_LOCK", "21"),
+    /** Lease expiry is taken as proof that a replica on the only disk copy has stopped. */
+    NO_LEASE_PROOF_FOR_ONLY_COPY("LEASE_PROOF_OF_ONLY_COPY", "34"),
+    /** A server exempts its replicas from the lease by itself, after it has lost quorum. */
+    EXEMPT_ONLY_ON_COMMAND("EXEMPT_ONLY_ON_COMMAND", "34"),
+    /** A fenced server rejoins without killing the replicas that are exempt from its lease. */
+    EXEMPTION_ENDS_WITH_INCARNATION("EXEMPTION_ENDS_WITH_INCARNATION", "1, 34"),
+    /** A replica stays exempt from the lease after it has synced a second copy. */
+    REARM_BEFORE_SECOND_COPY("REARM_BEFORE_SECOND_COPY", "34"),
+    /** An exemption ends without a lease, and the new deadline counts from the present time. */
+    REARM_FROM_LEASE("REARM_FROM_LEASE", "34"),
+    /** A delayed command exempts a replica that has since synced a second copy. */
+    REJECT_DELAYED_EXEMPTION("REJECT_DELAYED_EXEMPTION", "34"),
+    /** A restarted node process forgets which exemption commands are outdated. */
+    PERSIST_LAST_SYNC("PERSIST_LAST_SYNC", "34"),
     /** Only the node process ends the pause of a replica that keeps a shared disk locked. */
     WATCHDOG_LIMITS_PAUSE("PAUSE_LIMIT", "9"),
     /** The epoch file beside a shared disk cannot be read. */

@@ -45,6 +45,7 @@ public final class Scenario {
         int vmCount = 1;
         boolean sharedDisks = false;
         boolean mirrored = false;
+        boolean localDisks = false;
         var level = ProtectionLevel.RESTART;
         var fenceAgent = "none";
         var disabledRules = new ArrayList<Rule>();
@@ -56,6 +57,7 @@ public final class Scenario {
                 case "servers" -> serverCount = Integer.parseInt(tokens[1]);
                 case "vms" -> vmCount = Integer.parseInt(tokens[1]);
                 case "shared" -> sharedDisks = true;
+                case "local" -> localDisks = true;
                 case "mirrored" -> mirrored = true;
                 case "level" -> level = ProtectionLevel.valueOf(toConstantName(tokens[1]));
                 case "agent" -> fenceAgent = tokens[1];
@@ -68,6 +70,7 @@ public final class Scenario {
                 WorldConfig.of(serverCount, vmCount, level, WorldConfig.toRuleSet(disabledRules))
                         .withFenceAgentsAndSharedDisks(!hasNoFenceAgent, sharedDisks)
                         .withMirrors(mirrored)
+                        .withLocalDisks(localDisks)
                         .withMaintenance(
                                 commands.stream()
                                         .anyMatch(command ->
@@ -262,6 +265,9 @@ public final class Scenario {
      * pending work.
      */
     private boolean allowsStep(Step step) {
+        if (step.verb() == Verb.REFRESH_VIEW) {
+            return !heldMessageKinds.contains("View");
+        }
         if (step.verb() == Verb.DELIVER) {
             var envelope = world.findEnvelope(step.a());
             return envelope == null || !heldMessageKinds.contains(messageKind(envelope.message()));
@@ -272,6 +278,11 @@ public final class Scenario {
         if (step.verb() == Verb.COMPLETE_OPERATION) {
             var server = world.servers[step.a()];
             if (slowDiskServers.contains(server.name()) && isMergingOverlays(server, step.b())) {
+                return false;
+            }
+            if (heldMessageKinds.contains("Copy")
+                    && server.pendingWork.get(step.b()) instanceof PendingWork.Sync sync
+                    && sync.started()) {
                 return false;
             }
             var outcome = nextStartOutcomes.get(server.name());

@@ -44,6 +44,7 @@ final class ServerModel {
     final WorldConfig config;
 
     final HypervisorModel hypervisor;
+    final ExemptionModel exemptions;
     boolean poweredOn = true;
     int bootCount = 1;
     IncarnationState incarnationState =
@@ -88,6 +89,7 @@ final class ServerModel {
         this.index = index;
         this.config = config;
         hypervisor = new HypervisorModel(this);
+        exemptions = new ExemptionModel(this);
         leaseTicks = config.leaseTicks();
         configuredLeaseTicks = leaseTicks;
         savedLeaseTicks = leaseTicks;
@@ -103,6 +105,7 @@ final class ServerModel {
         index = source.index;
         config = source.config;
         hypervisor = new HypervisorModel(this, source.hypervisor);
+        exemptions = new ExemptionModel(this, source.exemptions);
         poweredOn = source.poweredOn;
         bootCount = source.bootCount;
         incarnationState = source.incarnationState;
@@ -191,6 +194,7 @@ final class ServerModel {
         boolean canReuseIncarnation =
                 savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
         leasedIncarnation = canReuseIncarnation ? savedIncarnation : Incarnation.NONE;
+        exemptions.onNodeProcessStart();
         if (!config.isEnabled(Rule.PERSIST_EPOCH_FLOOR)) {
             epochFloors.clear();
         }
@@ -481,6 +485,8 @@ final class ServerModel {
                     hypervisor.update(qemu.withLockstepCommitted());
                 }
             }
+            case ReplicaCommand.ExemptFromLease(var replicaId, var lastEndedPeer) ->
+                    exemptions.begin(world, replicaId, lastEndedPeer);
             case ReplicaCommand.NotifyEntity(var input) -> sendToVmEntity(world, vm, input);
         }
     }
@@ -522,6 +528,7 @@ final class ServerModel {
                 List.of(savedLeaseTicks, leaseTicks, configuredLeaseTicks),
                 Map.copyOf(epochFloors),
                 relativeMonitors(clock),
+                exemptions.stateKey(),
                 hypervisor.stateKey(clock));
     }
 

@@ -21,6 +21,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
             List.of(
                     "two active copies",
                     "two writers",
+                    "needs no lease",
                     "without a proof",
                     "replay mismatch",
                     "an epoch decreased",
@@ -53,6 +54,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         text.append(" mirrored=").append(config.mirrored());
         text.append(" maintenance=").append(config.allowsMaintenance());
         text.append(" operator=").append(config.allowsOperatorChanges());
+        text.append(" local=").append(config.hasLocalDisks());
         text.append(" wall-jumps=").append(wallClockJumps);
         text.append(" at-rest=").append(checksLiveness);
         config.disabledRules().stream().sorted().forEach(rule -> text.append(" off=").append(rule));
@@ -111,6 +113,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                         Boolean.parseBoolean(settings.getOrDefault("mirrored", "false")),
                         Boolean.parseBoolean(settings.getOrDefault("maintenance", "false")),
                         Boolean.parseBoolean(settings.getOrDefault("operator", "false")),
+                        Boolean.parseBoolean(settings.getOrDefault("local", "false")),
                         base.disabledRules());
         return new Trace(
                 config,

@@ -42,6 +42,7 @@ public record WorldConfig(
         boolean mirrored,
         boolean allowsMaintenance,
         boolean allowsOperatorChanges,
+        boolean hasLocalDisks,
         Set<Rule> disabledRules) {
     static final int VM_MEMORY_MIB = 1024;
     static final int SERVER_MEMORY_MIB = 8192;
@@ -58,6 +59,8 @@ public record WorldConfig(
 
     private static final DiskSpec DISK =
             new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
+    private static final DiskSpec LOCAL_DISK =
+            new DiskSpec("root", DiskKind.LOCAL, Optional.empty(), "raw", 64);
     private static final List<String> SERVER_NAMES =
             List.of("alpha", "beta", "gamma", "delta", "epsilon", "zeta", "eta", "theta");
     private static final List<String> VM_NAMES =
@@ -88,6 +91,7 @@ public record WorldConfig(
                 false,
                 false,
                 false,
+                false,
                 disabledRules);
     }
 
@@ -97,6 +101,10 @@ public record WorldConfig(
 
     WorldConfig withMirrors(boolean enabled) {
         return WorldConfigBuilder.builder(this).mirrored(enabled).build();
+    }
+
+    WorldConfig withLocalDisks(boolean enabled) {
+        return WorldConfigBuilder.builder(this).hasLocalDisks(enabled).build();
     }
 
     WorldConfig withMaintenance(boolean enabled) {
@@ -180,7 +188,7 @@ public record WorldConfig(
 
     VmSpec spec(VmName vm) {
         return VmSpec.of(vm, VM_MEMORY_MIB)
-                .withDisks(hasPairs() ? List.of(DISK) : List.of())
+                .withDisks(hasPairs() ? List.of(DISK) : hasLocalDisks ? List.of(LOCAL_DISK) : List.of())
                 .withLevel(level)
                 .withPriority(0);
     }

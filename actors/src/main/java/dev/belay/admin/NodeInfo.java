@@ -12,8 +12,8 @@ import java.util.Optional;
  *
  * @param role {@code server} (runs VMs) or {@code witness} (only votes)
  * @param state {@code up}, {@code maintenance}, {@code quarantined}, {@code unreachable}, {@code
- *     frozen} (fencing is suspended), {@code out-of-reach} (unreachable, and hosting only lockstep
- *     VMs whose other server is unreachable too), {@code fencing}, {@code fenced} or {@code absent}
+ *     frozen} (fencing is suspended), {@code out-of-reach} (unreachable, but fencing it
+ *     would recover no VM), {@code fencing}, {@code fenced} or {@code absent}
  *     (configured but never joined)
  * @param server the server's state in the cluster log; empty for a witness and for a server that
  *     was never admitted

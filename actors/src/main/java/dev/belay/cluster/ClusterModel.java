@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.vm.placement.FutileFencing;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.decision.vm.state.OutdatedCopies;
@@ -344,17 +345,19 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Returns whether the server is unreachable from all nodes and hosts only lockstep VMs whose
-     * other server is unreachable too (see {@link UnreachablePairs}).
+     * Returns whether fencing the server would only do harm (see {@link FutileFencing}). A server
+     * with a VM's only disk copy is spared even if it responds, because a report of its loss can
+     * arrive just after it has returned.
      */
-    public boolean hostsOnlyUnreachablePairs(ServerName name) {
-        return !respondingSince.containsKey(name)
-                && server(name)
-                        .flatMap(ServerState::asLive)
-                        .filter(live ->
-                                UnreachablePairs.hostsOnlyUnreachablePairs(
+    public boolean isFencingFutile(ServerName name) {
+        return server(name)
+                .flatMap(ServerState::asLive)
+                .filter(live ->
+                        respondingSince.containsKey(name)
+                                ? FutileFencing.sparesOnlyCopy(live, this::vm, _ -> false)
+                                : FutileFencing.isFutile(
                                         live, this::vm, this::isPairMemberUnreachable))
-                        .isPresent();
+                .isPresent();
     }
 
     /**

@@ -65,6 +65,23 @@ public sealed interface VmAction {
             implements ReplicaQuery {}
 
     /**
+     * Works like {@link CheckRunning}, and also exempts the replica from its server's lease,
+     * because no other server has up-to-date disks (safety rule 34).
+     *
+     * @param lastEndedPeer no peer up to this epoch can become a second copy. A server that has
+     *     finished syncing a later peer ignores the exemption.
+     */
+    record CheckRunningAsOnlyCopy(ReplicaId replicaId, ProtectionLevel level, Epoch lastEndedPeer)
+            implements ReplicaQuery {
+        /** The first cluster version in which every coordinator respects an exemption. */
+        public static final int CLUSTER_VERSION = 4;
+
+        public CheckRunning withoutExemption() {
+            return new CheckRunning(replicaId, level);
+        }
+    }
+
+    /**
      * Asks whether the guest still has a problem. The reply is {@link VmInput.GuestHealthReported}.
      */
     record CheckGuestHealth(@WireName("right") ReplicaId replicaId) implements ReplicaQuery {}

@@ -12,6 +12,10 @@ public record Epoch(long value) {
         return new Epoch(value + 1);
     }
 
+    public Epoch previous() {
+        return new Epoch(value - 1);
+    }
+
     public boolean isAfter(Epoch other) {
         return value > other.value;
     }

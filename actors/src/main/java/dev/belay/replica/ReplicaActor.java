@@ -101,10 +101,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private Behavior<ReplicaInput> onInput(ReplicaInput input) {
         var transition = ReplicaStateMachine.decide(state, buildReplicaContext(input), input);
         try {
-            if (input
-                    instanceof
-                    ReplicaInput.CommandReceived(VmAction.CheckRunning(var replicaId, var level))) {
-                pairOperations.setProtectionLevel(replicaId, level);
+            if (input instanceof ReplicaInput.CommandReceived(var command)) {
+                updateProtectionLevel(command);
             }
             transition.commands().forEach(this::execute);
             updateHeartbeats(state, transition.state().activePair());
@@ -113,6 +111,16 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             getContext().getLog().error("{} failed; waiting for it to be resent", input, e);
         }
         return this;
+    }
+
+    private void updateProtectionLevel(VmAction.ReplicaCommand command) {
+        switch (command) {
+            case VmAction.CheckRunning(var replicaId, var level) ->
+                    pairOperations.setProtectionLevel(replicaId, level);
+            case VmAction.CheckRunningAsOnlyCopy(var replicaId, var level, _) ->
+                    pairOperations.setProtectionLevel(replicaId, level);
+            default -> {}
+        }
     }
 
     /**
@@ -174,6 +182,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                     sendToVmEntity.accept(new VmInput.DiskJobFinished(job));
                 }
             }
+            case ReplicaCommand.ExemptFromLease(var replicaId, var lastEndedPeer) ->
+                    replicas.exemptFromLease(replicaId, lastEndedPeer);
             case ReplicaCommand.CancelCopy(var replicaId) -> replicas.cancelDiskCopy(replicaId);
             case ReplicaCommand.InsertIsos(var replicaId, var drives) ->
                     replicas.insertIsos(replicaId, drives);

@@ -99,6 +99,13 @@ public interface Replicas {
     void extendDeadline(Incarnation incarnation, long deadline);
 
     /**
+     * Lets a replica run and send without a lease, until it next finishes a sync (safety rule 34).
+     * Does nothing if it has already finished syncing a peer with an epoch above {@code
+     * lastEndedPeer}. This method is called repeatedly and returns immediately.
+     */
+    void exemptFromLease(ReplicaId replica, Epoch lastEndedPeer);
+
+    /**
      * Pauses the guests and blocks their network output until the next {@link #extendDeadline}. A
      * guest that cannot pause, such as a Xen guest, only has its output blocked.
      *

@@ -302,7 +302,7 @@ public final class ServerEntity
                 loss.vanishedCount(),
                 loss.vanishedOrRespondingCount(),
                 environment.isFailoverEnabled(),
-                environment.hostsOnlyUnreachablePairs(name),
+                environment.isFencingFutile(name),
                 fencingMode(loss),
                 // The next sequence number serves as the ID of this suspected failure. It is
                 // unique, because every suspicion persists an event.

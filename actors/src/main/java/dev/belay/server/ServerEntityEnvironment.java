@@ -47,11 +47,10 @@ public interface ServerEntityEnvironment {
     boolean isFailoverEnabled();
 
     /**
-     * Returns whether every VM on the given unreachable server runs in lockstep with a peer that is
-     * unreachable too. Fencing the server could then kill a running guest that cannot restart
-     * elsewhere.
+     * Returns whether fencing the unreachable server would recover no VM, but could kill a running
+     * guest that cannot restart elsewhere.
      */
-    boolean hostsOnlyUnreachablePairs(ServerName server);
+    boolean isFencingFutile(ServerName server);
 
     /**
      * Returns whether the server hosts a lockstep VM. Such a VM can keep running after the server's

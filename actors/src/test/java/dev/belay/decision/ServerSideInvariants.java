@@ -113,6 +113,8 @@ public final class ServerSideInvariants {
                 }
                 case ReplicaCommand.InsertIsos(var replicaId, _) ->
                         assertThat(activeReplicaId(before)).as(description).contains(replicaId);
+                case ReplicaCommand.ExemptFromLease(var replicaId, _) ->
+                        assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                 case ReplicaCommand.CheckJob(var job) ->
                         assertThat(receivedAction(input))
                                 .as(description)

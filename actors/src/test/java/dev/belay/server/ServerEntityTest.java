@@ -111,7 +111,7 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean hostsOnlyUnreachablePairs(ServerName server) {
+        public boolean isFencingFutile(ServerName server) {
             return false;
         }
 

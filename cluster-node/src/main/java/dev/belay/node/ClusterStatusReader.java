@@ -96,8 +96,8 @@ record ClusterStatusReader(
     }
 
     /**
-     * Describes a node. The status "out-of-reach" means that the node is unreachable and hosts only
-     * lockstep VMs whose other server is unreachable too. The status "frozen" means that fencing is
+     * Describes a node. The status "out-of-reach" means that the node is unreachable, but that
+     * fencing it would recover no VM. The status "frozen" means that fencing is
      * suspended.
      */
     NodeInfo nodeInfo(Node node, Optional<ServerState> state) {
@@ -109,7 +109,7 @@ record ClusterStatusReader(
                 node.api(),
                 node.voter(),
                 isReachable,
-                model.hostsOnlyUnreachablePairs(node.name()) && !isReachable
+                model.isFencingFutile(node.name()) && !isReachable
                         ? "out-of-reach"
                         : statusLabel(state, isReachable),
                 state,

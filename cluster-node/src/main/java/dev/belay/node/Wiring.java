@@ -186,13 +186,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         return model.cluster().disarmPeriod().isEmpty();
     }
 
-    /**
-     * Returns whether the server is unreachable and hosts only lockstep VMs whose other server is
-     * unreachable too.
-     */
     @Override
-    public boolean hostsOnlyUnreachablePairs(ServerName server) {
-        return model.hostsOnlyUnreachablePairs(server);
+    public boolean isFencingFutile(ServerName server) {
+        return model.isFencingFutile(server);
     }
 
     @Override
@@ -232,6 +228,10 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             case VmAction.CheckIncarnation(var server, var incarnation) ->
                     tellServerEntity(
                             server, new ServerInput.QueryIncarnationStatus(vm, incarnation));
+            case VmAction.CheckRunningAsOnlyCopy check
+                    when clusterVersion.getAsInt()
+                            < VmAction.CheckRunningAsOnlyCopy.CLUSTER_VERSION ->
+                    dispatch(vm, check.withoutExemption());
             case VmAction.ReplicaCommand command ->
                     tellServerActor(
                             command.replicaId().server(), new ServerNode.ForwardToReplica(command));

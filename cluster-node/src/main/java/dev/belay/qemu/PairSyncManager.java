@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.os.BootClock;
+import dev.belay.os.Await;
 import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.decision.SyncStage;
@@ -48,6 +50,9 @@ import org.slf4j.LoggerFactory;
  */
 final class PairSyncManager {
     private static final Logger log = LoggerFactory.getLogger(PairSyncManager.class);
+
+    /** How long a finished sync waits for a lease, so that an election does not waste the sync. */
+    private static final Duration LEASE_TIMEOUT = Duration.ofSeconds(5);
 
     private final QemuSettings settings;
     private final PacketFilter packetFilter;
@@ -242,6 +247,7 @@ final class PairSyncManager {
         if (existingMember != null) {
             if (existingMember.state().hasCompletedSync()
                     && existingMember.state().peer().equals(sync.secondary)) {
+                endLeaseExemption(existingMember);
                 return List.of();
             }
             throw new HypervisorException(
@@ -273,7 +279,7 @@ final class PairSyncManager {
             if (address.isMirror()) {
                 var timings =
                         new MirrorSync(settings, replica, member, abortCheck, syncContext).run();
-                member.completeSync(PairState.Stage.MIRRORED);
+                completeSync(member, PairState.Stage.MIRRORED);
                 pairs.startMirroredStallDetector();
                 return timings;
             }
@@ -288,7 +294,7 @@ final class PairSyncManager {
                                         member::requireRecentCoordinatorContact,
                                         syncContext)
                                 .run();
-                member.completeSync(PairState.Stage.MOVED);
+                completeSync(member, PairState.Stage.MOVED);
                 return timings;
             }
             packetFilter.setPassOnlyComparedTraffic(replica.taps(), true);
@@ -304,10 +310,39 @@ final class PairSyncManager {
                                         syncContext.reportProgress(stage, percent);
                                     }))
                             .run();
-            member.completeSync(PairState.Stage.LEADING);
+            completeSync(member, PairState.Stage.LEADING);
             return timings;
         } catch (IOException | RuntimeException e) {
             throw rollBackAfterFailure(member, sync, e);
+        }
+    }
+
+    private void completeSync(PairMember member, PairState.Stage stage) throws IOException {
+        endLeaseExemption(member);
+        member.completeSync(stage);
+    }
+
+    /** Once the sync is reported, the peer's server can take the VM over (safety rule 34). */
+    private void endLeaseExemption(PairMember member) throws IOException {
+        var replica = member.replica();
+        replica.leaseExemption()
+                .end(member.state().peer().epoch(), packetFilter, () -> awaitLease(replica.replicaId()));
+    }
+
+    private long awaitLease(ReplicaId primary) {
+        if (!Await.until(LEASE_TIMEOUT, () -> hasFreshLease(primary))) {
+            throw new HypervisorException("its server has no lease", false);
+        }
+        return leaseDeadlineLookup.applyAsLong(primary);
+    }
+
+    /** A watchdog pauses its process three kill budgets before the deadline. */
+    private boolean hasFreshLease(ReplicaId primary) {
+        try {
+            return leaseDeadlineLookup.applyAsLong(primary) - BootClock.nanos()
+                    > 4 * settings.killBudget().toNanos();
+        } catch (HypervisorException _) {
+            return false;
         }
     }
 
@@ -374,6 +409,7 @@ final class PairSyncManager {
         new PrimaryDetacher(member.replica(), member.qmp(), member.state())
                 .detach(new LapTimer(), () -> packetFilter.unmute(member.replica().taps()));
         pairs.dissolve(member);
+        member.replica().leaseExemption().restore(packetFilter);
         // Never reuse this secondary: writes that are still in the kernel's buffers could reach it
         // late and overwrite newer data.
         retire(member.state().peer());

@@ -237,6 +237,14 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
+    public void exemptFromLease(ReplicaId replicaId, Epoch lastEndedPeer) {
+        context.replicas()
+                .find(replicaId)
+                .ifPresent(replica ->
+                        replica.leaseExemption().begin(lastEndedPeer, context.packetFilter()));
+    }
+
+    @Override
     public void pauseAll() {
         context.leases().invalidateAll();
         var runningReplicas = context.replicas().all().stream().filter(Replica::isRunning).toList();

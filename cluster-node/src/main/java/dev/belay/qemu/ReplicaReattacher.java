@@ -151,6 +151,7 @@ final class ReplicaReattacher {
         Thread.ofVirtual()
                 .name("adopt " + replica.replicaId())
                 .start(() -> {
+                    replica.leaseExemption().restore(context.packetFilter());
                     replica.connections().reattach(REATTACH_TIMEOUT);
                     member.filter(pairMember ->
                                     pairMember.state().stage() == PairState.Stage.RAISING)

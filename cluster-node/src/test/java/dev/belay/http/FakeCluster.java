@@ -467,6 +467,7 @@ public final class FakeCluster
                     VmAction.Release _,
                     VmAction.CheckIncarnation _,
                     VmAction.CheckRunning _,
+                    VmAction.CheckRunningAsOnlyCopy _,
                     VmAction.CheckGuestHealth _,
                     VmAction.CheckRunningInLockstep _,
                     VmAction.ScheduleDeadlineExtensionExpiry _,

@@ -44,7 +44,7 @@ final class LabVmCommand implements Callable<Integer> {
             paramLabel = "KIND",
             converter = LabConverters.DiskConverter.class,
             description =
-                    "ephemeral, shared (a 64 MiB file on shared storage), mirrored (replicated between servers) or none (default: ephemeral, or mirrored at levels component and system).")
+                    "ephemeral, shared (a 64 MiB file on shared storage), mirrored (replicated between servers), local (tied to one server) or none (default: ephemeral, or mirrored at levels component and system).")
     private TestVm.@Nullable Disk disk;
 
     @Option(

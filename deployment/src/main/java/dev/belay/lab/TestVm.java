@@ -37,6 +37,8 @@ public record TestVm(
         EPHEMERAL,
         /** A file that Belay replicates between the VM's servers. */
         MIRRORED,
+        /** A file that Belay treats as existing only on the server where the VM first runs. */
+        LOCAL,
         NONE
     }
 
@@ -97,10 +99,10 @@ public record TestVm(
                             .put("name", "data")
                             .put("kind", "mirrored")
                             .put("sizeMiB", DISK_MIB);
-            case SHARED ->
+            case SHARED, LOCAL ->
                     disks.addObject()
                             .put("name", "data")
-                            .put("kind", "shared")
+                            .put("kind", disk.name().toLowerCase(Locale.ROOT))
                             .put("path", sharedDiskFile(sharedDirectory).toString())
                             .put("format", "raw");
         }
@@ -132,7 +134,7 @@ public record TestVm(
     }
 
     void createSharedDiskIfNeeded(Path sharedDirectory) {
-        if (disk != Disk.SHARED || Files.exists(sharedDiskFile(sharedDirectory))) {
+        if ((disk != Disk.SHARED && disk != Disk.LOCAL) || Files.exists(sharedDiskFile(sharedDirectory))) {
             return;
         }
         try {

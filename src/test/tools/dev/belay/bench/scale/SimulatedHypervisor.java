@@ -236,6 +236,9 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     public void extendDeadline(Incarnation incarnation, long deadline) {}
 
     @Override
+    public void exemptFromLease(ReplicaId replica, Epoch lastEndedPeer) {}
+
+    @Override
     public void pauseAll() {}
 
     /** Does nothing, because simulated replicas never fail. */

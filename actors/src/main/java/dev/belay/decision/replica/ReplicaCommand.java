@@ -102,5 +102,11 @@ public sealed interface ReplicaCommand {
     /** Aborts the replica's start if it is still copying a disk, because a copy may take hours. */
     record CancelCopy(ReplicaId replicaId) implements ReplicaCommand {}
 
+    /**
+     * Lets the replica run without a lease, unless it has finished syncing a peer with an epoch
+     * above {@code lastEndedPeer}.
+     */
+    record ExemptFromLease(ReplicaId replicaId, Epoch lastEndedPeer) implements ReplicaCommand {}
+
     record NotifyEntity(VmInput report) implements ReplicaCommand {}
 }

@@ -152,6 +152,10 @@ public final class ReplicaStateMachine {
             case VmAction.StopReplica stop -> stop(state, stop);
             case VmAction.CheckRunning _ ->
                     onStatusQuery(state, context, replicaId, Optional.empty());
+            case VmAction.CheckRunningAsOnlyCopy(_, _, var lastEndedPeer) ->
+                    exemptIfRunning(
+                            onStatusQuery(state, context, replicaId, Optional.empty()),
+                            new ReplicaCommand.ExemptFromLease(replicaId, lastEndedPeer));
             case VmAction.CheckRunningInLockstep(_, var peer) ->
                     onStatusQuery(state, context, replicaId, Optional.of(peer));
             case VmAction.CheckDiskJob(var job) ->
@@ -540,6 +544,16 @@ public final class ReplicaStateMachine {
                                             Cause.DIED,
                                             "process not found on the server")));
         };
+    }
+
+    private static Transition<ReplicaState, ReplicaCommand> exemptIfRunning(
+            Transition<ReplicaState, ReplicaCommand> status,
+            ReplicaCommand.ExemptFromLease exemption) {
+        var commands = new ArrayList<>(status.commands());
+        if (status.state().isRunning(exemption.replicaId())) {
+            commands.add(exemption);
+        }
+        return new Transition<>(status.state(), commands);
     }
 
     private static Transition<ReplicaState, ReplicaCommand> reportRunningStatus(

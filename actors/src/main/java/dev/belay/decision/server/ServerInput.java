@@ -3,7 +3,7 @@ package dev.belay.decision.server;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.QemuInfo;
-import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
@@ -71,7 +71,7 @@ public sealed interface ServerInput {
      * @param unreachableServerCount how many servers vanished at about the same time, including
      *     this one and any that have only just returned
      * @param totalServerCount how many servers there were before they vanished
-     * @param fencingFutile true if no VM would benefit from fencing; see {@link UnreachablePairs}
+     * @param fencingFutile true if no VM would benefit from fencing; see {@link FutileFencing}
      * @param suspicionId a new, unique ID to use if the server is now marked as suspect
      */
     record Lost(

@@ -124,7 +124,7 @@ public final class ServerStateMachine {
                                             lost.unreachableServerCount(),
                                             lost.totalServerCount()));
             case ServerInput.Lost lost when lost.fencingFutile() ->
-                    ignored("the server only runs unreachable lockstep pairs");
+                    ignored("fencing would recover no VM");
             case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
                     startFencing(state, at, lost.evidence());
             case ServerInput.Lost lost -> ServerSuspicion.begin(state, at, lost);

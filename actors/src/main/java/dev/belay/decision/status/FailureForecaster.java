@@ -1,5 +1,7 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.vm.state.OnlyCopy;
+import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -85,15 +87,27 @@ public final class FailureForecaster {
         var quorumWarning = quorum.quorumLossWarning(node.name());
         if (quorumWarning.isPresent()) {
             return Forecast.quorumLost(
-                    node.name(), quorumWarning.get(), pausedVmForecasts(cluster));
+                    node.name(),
+                    quorumWarning.get(),
+                    pausedVmForecasts(node, cluster),
+                    cluster.vms().stream().anyMatch(vm -> runsWithoutQuorum(vm, node, cluster)));
         }
         return Forecast.of(
                 node.name(), new FailureForecaster(node, cluster, now).forecastAffectedVms());
     }
 
-    private static List<VmForecast> pausedVmForecasts(ObservedCluster cluster) {
+    private static boolean runsWithoutQuorum(
+            Present vmState, ObservedNode failedNode, ObservedCluster cluster) {
+        return VmCondition.of(vmState, cluster.view()).isUp()
+                && OnlyCopy.replica(vmState)
+                        .filter(replica -> !replica.server().equals(failedNode.name()))
+                        .isPresent();
+    }
+
+    private static List<VmForecast> pausedVmForecasts(ObservedNode node, ObservedCluster cluster) {
         return cluster.vms().stream()
                 .filter(vmState -> vmState.vm().shouldRun())
+                .filter(vmState -> !runsWithoutQuorum(vmState, node, cluster))
                 .map(vmState ->
                         new VmForecast(
                                 vmState.name(),
@@ -174,16 +188,12 @@ public final class FailureForecaster {
                 1);
     }
 
-    /**
-     * Returns whether fencing the failed node would recover no VM. That is the case if each of the
-     * node's VMs runs in lockstep with a server that is also unreachable.
-     */
     private boolean isFencingFutile() {
         var states = new HashMap<VmName, VmState>();
         cluster.vms().forEach(vm -> states.put(vm.name(), vm));
         return ServerState.asLive(failedNode.state())
                 .filter(live ->
-                        UnreachablePairs.hostsOnlyUnreachablePairs(
+                        FutileFencing.isFutile(
                                 live,
                                 vm -> states.getOrDefault(vm, VmEventHandler.INITIAL_STATE),
                                 member -> !isServerResponding(member)))

@@ -47,11 +47,15 @@ public record Forecast(
     }
 
     static Forecast quorumLost(
-            ServerName server, String explanation, List<VmForecast> vmForecasts) {
+            ServerName server,
+            String explanation,
+            List<VmForecast> vmForecasts,
+            boolean hasExemptVms) {
+        var effect = hasExemptVms ? "only VMs with a single disk copy keep running" : "all VMs pause";
         return new Forecast(
                 server,
-                "If %s fails now, all VMs pause".formatted(server),
-                "all VMs pause",
+                "If %s fails now, %s".formatted(server, effect),
+                hasExemptVms ? "quorum is lost" : effect,
                 explanation,
                 vmForecasts);
     }

@@ -124,8 +124,8 @@ final class NodeConcerns {
             case OUT_OF_REACH ->
                     addStatusCause(
                             Urgency.NOW,
-                            "Server %s and its lockstep partner are unreachable",
-                            "Bring either server back online.",
+                            "Server %s is unreachable, and its VMs cannot fail over",
+                            "Bring the server back online, or repair its network.",
                             this::withNodeRecovered);
             case FENCING ->
                     addStatusCause(Urgency.NONE, "Server %s is down", "", this::withNodeRecovered);

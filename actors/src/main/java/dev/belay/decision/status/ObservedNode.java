@@ -48,8 +48,8 @@ public record ObservedNode(
          */
         FROZEN,
         /**
-         * The server is unresponsive, but fencing would not help: all of its VMs run in lockstep
-         * with another unresponsive server.
+         * The server is unresponsive, but fencing would not help: none of its VMs can run on a
+         * server that responds.
          */
         OUT_OF_REACH,
         FENCING,

@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.UnreachablePairs;
@@ -39,7 +40,7 @@ public enum VmCondition {
         if (!state.vm().shouldRun()) {
             return state instanceof Stopped ? OFF : STOPPING;
         }
-        if (!view.quorum().hasQuorum()) {
+        if (!view.quorum().hasQuorum() || OnlyCopyExplanation.isUnreachable(state, view)) {
             return PERHAPS_DOWN;
         }
         return switch (state) {

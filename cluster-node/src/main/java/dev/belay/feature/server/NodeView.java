@@ -215,7 +215,7 @@ public record NodeView(
                             + ".";
             case Live _ when node.state().equals("out-of-reach") ->
                     "The server is not responding to this node. "
-                            + ServerExplanation.unreachablePairMessage()
+                            + ServerExplanation.futileFencingMessage(node.name())
                             + ".";
             case Live _ ->
                     "The server is not responding to this node. "
@@ -240,7 +240,7 @@ public record NodeView(
 
     private static String describeFencingProof(Fenced fenced) {
         return switch (fenced.proof().kind()) {
-            case LEASE -> "its lease expired, so no VM is running on it";
+            case LEASE -> "its lease expired, so no VM that can fail over is running on it";
             case AGENT -> "its fence agent powered it off";
             case REBOOTED -> "it rebooted, which stopped all its VMs";
             case CLEANED -> "it terminated all its VMs";

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * an error message, or empty on success.
  */
 final class OpenTapSet {
+    /** The timeout of an element that never expires. */
+    static final long NO_TIMEOUT = 0;
+
     private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(5);
 
     private static final int HEADER_BYTES = 20;
@@ -167,7 +170,7 @@ final class OpenTapSet {
             batch.put(Arrays.copyOf(ascii(tap), KEY_BYTES));
             endAttribute(batch, valueStart);
             endAttribute(batch, keyStart);
-            if (type == NEW_ELEMENT) {
+            if (type == NEW_ELEMENT && timeout != NO_TIMEOUT) {
                 var timeoutStart = beginAttribute(batch, NFTA_SET_ELEM_TIMEOUT);
                 batch.order(ByteOrder.BIG_ENDIAN).putLong(timeout).order(ByteOrder.nativeOrder());
                 endAttribute(batch, timeoutStart);

@@ -1,5 +1,7 @@
 package dev.belay.qemu.network;
 
+import java.util.function.BooleanSupplier;
+import java.util.Set;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.os.BootClock;
@@ -60,6 +62,9 @@ public final class PacketFilter {
     private static final long MUTED = -1;
 
     private static final long CLOSED = 0;
+
+    /** A special deadline that marks a tap as open without a lease (safety rule 34). */
+    private static final long HELD_OPEN = Long.MAX_VALUE;
 
     /**
      * Uses platform threads, because waiting for a free carrier thread would delay a lease grant.
@@ -320,7 +325,7 @@ public final class PacketFilter {
             return;
         }
         extendDeadlines(taps, deadline);
-        if (!renewKernelTimeouts()) {
+        if (renewKernelTimeouts().isEmpty()) {
             throw new HypervisorException("Timed out opening the VM's packet filter.", true);
         }
     }
@@ -333,6 +338,56 @@ public final class PacketFilter {
         extendDeadlines(taps, deadline);
         if (renewalRequested.compareAndSet(false, true)) {
             RENEWAL_EXECUTOR.execute(this::renewKernelTimeouts);
+        }
+    }
+
+    /**
+     * Keeps the taps open without a lease, even after this process exits. Closing or muting a tap
+     * ends that, and a muted tap is not opened.
+     *
+     * @param isGuestAlive checked under the lock, because the VM's next replica reuses the taps
+     * @return whether all taps are now held open
+     */
+    public boolean holdOpen(Collection<String> taps, BooleanSupplier isGuestAlive) {
+        lock.lock();
+        try {
+            if (!taps.isEmpty() && isGuestAlive.getAsBoolean()) {
+                extendDeadlines(taps, HELD_OPEN);
+                renewKernelTimeouts();
+            }
+            return isHeldOpen(taps);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    public boolean isHeldOpen(Collection<String> taps) {
+        return taps.stream().allMatch(this::isHeldOpen);
+    }
+
+    private boolean isHeldOpen(String tap) {
+        return deadlines.getOrDefault(tap, CLOSED) == HELD_OPEN;
+    }
+
+    /** Undoes {@link #holdOpen}, and throws unless the kernel will close the taps by the deadline. */
+    public void stopHoldingOpen(Collection<String> taps, long deadline) {
+        if (taps.isEmpty()) {
+            return;
+        }
+        lock.lock();
+        try {
+            taps.forEach(tap ->
+                    deadlines.computeIfPresent(tap, (_, old) -> old == MUTED ? MUTED : deadline));
+            // A renewal skips taps that are muted or about to expire, which would leave them open.
+            if (!renewKernelTimeouts().containsAll(taps)) {
+                var problem = openSet.remove(taps);
+                if (problem.isPresent()) {
+                    throw new HypervisorException(
+                            "Cannot change the VM's packet filter: " + problem.get(), false);
+                }
+            }
+        } finally {
+            lock.unlock();
         }
     }
 
@@ -349,10 +404,10 @@ public final class PacketFilter {
     /**
      * Writes the current deadlines to the kernel as timeouts. A timeout starts only when the kernel
      * applies the update, so each timeout is shortened by an allowance for that delay. The
-     * allowance grows under load. Returns whether the update succeeded and took no longer than the
-     * allowance.
+     * allowance grows under load. Returns the renewed taps, or none if the update failed or took
+     * longer than the allowance.
      */
-    private boolean renewKernelTimeouts() {
+    private Set<String> renewKernelTimeouts() {
         lock.lock();
         try {
             renewalRequested.set(false);
@@ -361,7 +416,7 @@ public final class PacketFilter {
                 var allowanceNanos = delayEstimator.allowance(latestDeadline() - startNanos);
                 var timeouts = timeoutsMillis(startNanos, allowanceNanos);
                 if (timeouts.isEmpty()) {
-                    return false;
+                    return Set.of();
                 }
                 var problem = openSet.renew(timeouts);
                 var durationNanos = BootClock.nanos() - startNanos;
@@ -369,14 +424,15 @@ public final class PacketFilter {
                 // The kernel starts the timeouts at some point during the update. If the update
                 // took longer than the allowance, a tap might stay open past its deadline.
                 if (problem.isEmpty() && durationNanos <= allowanceNanos) {
-                    return true;
+                    return timeouts.keySet();
                 }
                 problem.ifPresent(this::rebuild);
             }
             log.warn(
                     "Packet filter renewal took too long; VM output is blocked until the next lease renewal");
-            openSet.remove(deadlines.keySet());
-            return false;
+            var leasedTaps = deadlines.keySet().stream().filter(tap -> !isHeldOpen(tap)).toList();
+            closeInKernel(leasedTaps);
+            return Set.of();
         } finally {
             lock.unlock();
         }
@@ -392,14 +448,16 @@ public final class PacketFilter {
     }
 
     private long latestDeadline() {
-        return deadlines.values().stream().mapToLong(Long::longValue).max().orElse(MUTED);
+        return deadlines.values().stream().mapToLong(Long::longValue).filter(deadline -> deadline != HELD_OPEN).max().orElse(MUTED);
     }
 
     private Map<String, Long> timeoutsMillis(long now, long allowanceNanos) {
         var timeouts = new HashMap<String, Long>();
         deadlines.forEach((tap, deadline) -> {
             var millis = (deadline - allowanceNanos - now) / NANOS_PER_MILLI;
-            if (millis > 0) {
+            if (deadline == HELD_OPEN) {
+                timeouts.put(tap, OpenTapSet.NO_TIMEOUT);
+            } else if (millis > 0) {
                 timeouts.put(tap, millis);
             }
         });

@@ -64,6 +64,7 @@ public final class Replica {
     private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
     private final GuestChannelFactory channels = new GuestChannelFactory(this, pauseTracker);
     private final GuestCdDrives cdDrives = new GuestCdDrives(this);
+    private final LeaseExemption leaseExemption = new LeaseExemption(this);
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
@@ -114,6 +115,10 @@ public final class Replica {
 
     public ReplicaWatchdogs watchdogs() {
         return watchdogs;
+    }
+
+    public LeaseExemption leaseExemption() {
+        return leaseExemption;
     }
 
     public ReplicaId replicaId() {

@@ -226,6 +226,20 @@ public final class ReplicaWatchdogs {
         }
     }
 
+    /** Removes all deadlines, and returns whether that succeeded. This method blocks. */
+    boolean disarm() {
+        return activeWatchdogs().stream().allMatch(Watchdog::disarm);
+    }
+
+    /** Restores all deadlines, and returns whether that succeeded. This method blocks. */
+    boolean arm(long deadline) {
+        return activeWatchdogs().stream().allMatch(watchdog -> watchdog.arm(deadline));
+    }
+
+    boolean areDisarmed() {
+        return activeWatchdogs().stream().allMatch(Watchdog::isDisarmed);
+    }
+
     void awaitMainWatchdogExit() {
         (replica.isMirror() ? storageWatchdog : qemuWatchdog).awaitExit();
     }

@@ -94,6 +94,16 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("pair.json");
     }
 
+    /** Returns the marker file that exists while the replica may be exempt from the lease. */
+    public Path exemptionMarker() {
+        return dir.resolve("exempt");
+    }
+
+    /** Returns the file with the epoch of the last peer that the replica finished syncing. */
+    public Path lastSyncedPeerFile() {
+        return dir.resolve("last-synced");
+    }
+
     public Path peerLostMarker(Epoch peerEpoch) {
         return dir.resolve("missed-" + peerEpoch);
     }

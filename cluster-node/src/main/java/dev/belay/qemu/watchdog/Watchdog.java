@@ -59,6 +59,7 @@ public final class Watchdog {
 
     private static final String OK_REPLY = "ok";
     private static final String PAUSED_REPLY = "refused: paused";
+    private static final String DISARMED_REPLY = "refused: disarmed";
 
     /**
      * Uses platform threads so that deadline extensions are never delayed. Virtual threads could be
@@ -74,6 +75,7 @@ public final class Watchdog {
     private final AtomicBoolean sending = new AtomicBoolean();
 
     private volatile boolean pauseReported;
+    private volatile boolean disarmed;
     private volatile long acceptedDeadline;
 
     /** The deadline of a {@link #wake} call that has not been sent yet, or 0 for none. */
@@ -89,7 +91,7 @@ public final class Watchdog {
      */
     public boolean isPaused(long now) {
         long deadline = desiredDeadline.get();
-        return pauseReported || (deadline != 0 && now >= deadline - PAUSE_LEAD_NANOS);
+        return pauseReported || (!disarmed && deadline != 0 && now >= deadline - PAUSE_LEAD_NANOS);
     }
 
     /**
@@ -340,6 +342,32 @@ public final class Watchdog {
         }
     }
 
+    /**
+     * Lets the child run without a deadline until {@link #arm} is called. This method blocks.
+     *
+     * @return false if the child is paused or the watchdog does not respond
+     */
+    public boolean disarm() {
+        disarmed = isAccepted("disarm");
+        return disarmed;
+    }
+
+    /**
+     * Gives a disarmed watchdog a deadline again. This method blocks.
+     *
+     * @return whether the watchdog confirmed that it enforces the deadline
+     */
+    public boolean arm(long deadline) {
+        desiredDeadline.accumulateAndGet(deadline, Math::max);
+        disarmed = false;
+        return isAccepted("arm " + deadline);
+    }
+
+    /** Returns whether this node process has disarmed the watchdog. */
+    public boolean isDisarmed() {
+        return disarmed;
+    }
+
     private void sendPendingDeadlines() {
         var succeeded = false;
         try {
@@ -373,7 +401,7 @@ public final class Watchdog {
 
     private void onReply(String reply) {
         switch (reply) {
-            case OK_REPLY -> pauseReported = false;
+            case OK_REPLY, DISARMED_REPLY -> pauseReported = false;
             case PAUSED_REPLY -> pauseReported = true;
             default -> log.warn("Watchdog at {} sent an unexpected reply: {}", socket, reply);
         }

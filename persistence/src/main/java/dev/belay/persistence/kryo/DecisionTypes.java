@@ -460,6 +460,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(450, VmAction.StartReplica.class);
         registry.nested(451, VmAction.StopReplica.class);
         registry.nested(452, VmAction.CheckRunning.class);
+        registry.nested(900, VmAction.CheckRunningAsOnlyCopy.class, since(4));
         registry.nested(453, VmAction.PrepareSecondary.class);
         registry.nested(454, VmAction.StartSync.class);
         registry.nested(455, VmAction.GoSolo.class);

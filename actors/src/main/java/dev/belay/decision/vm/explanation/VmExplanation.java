@@ -232,6 +232,8 @@ public final class VmExplanation {
     private static String describeState(VmState state, ClusterView view) {
         return switch (state) {
             case Absent _ -> "No such VM.";
+            case Present s when OnlyCopyExplanation.isUnreachable(s, view) ->
+                    OnlyCopyExplanation.describe(s);
             case Stopped s ->
                     "Stopped%s. Start it with: belay vm start %s"
                             .formatted(stopReasonSuffix(s.vm()), vmName(s));
@@ -321,9 +323,6 @@ public final class VmExplanation {
                             .formatted(
                                     s.lostReplica().server(),
                                     s.vm().terminatingReplicas().getLast().server());
-            case FailingOver s when s.vm().hasUpToDateDisksOnlyOn(s.lostReplica().server()) ->
-                    "Server %s is down, and no other server has up-to-date disks. The VM will start when the server returns."
-                            .formatted(s.lostReplica().server());
             case FailingOver s ->
                     "Server %s is down. The VM will restart on another server once fencing is confirmed."
                             .formatted(s.lostReplica().server());
@@ -453,9 +452,7 @@ public final class VmExplanation {
         if (view.disarmPeriod().isPresent()) {
             return FailoverCoverage.failoverDisarmedWarning(view);
         }
-        return state.vm().hasUpToDateDisksOnlyOn(server)
-                ? " No other server has up-to-date disks, so the VM must wait for this one."
-                : " If the server remains unreachable from all nodes, it will be fenced and the VM will fail over.";
+        return " If the server remains unreachable from all nodes, it will be fenced and the VM will fail over.";
     }
 
     private static String describeRunningOnRemoteDisks(

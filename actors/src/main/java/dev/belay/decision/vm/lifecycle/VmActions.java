@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.lifecycle;
 
+import dev.belay.model.Epoch;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.ReplicaId;
@@ -15,6 +17,13 @@ final class VmActions {
 
     static VmAction checkRunning(Vm vm, ReplicaId replicaId) {
         return new VmAction.CheckRunning(replicaId, vm.spec().level());
+    }
+
+    /** Checks the replica that runs the guest, and exempts it if it has the only disk copy. */
+    static VmAction checkPrimary(Vm vm, ReplicaId primary, Epoch lastEndedPeer) {
+        return OnlyCopy.isUsedBy(vm, primary)
+                ? new VmAction.CheckRunningAsOnlyCopy(primary, vm.spec().level(), lastEndedPeer)
+                : checkRunning(vm, primary);
     }
 
     static VmAction checkIncarnation(ReplicaId replicaId) {

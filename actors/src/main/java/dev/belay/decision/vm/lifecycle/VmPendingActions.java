@@ -139,7 +139,7 @@ public final class VmPendingActions {
             case Syncing s -> {
                 var actions = new ArrayList<VmAction>();
                 actions.add(VmPairing.prepareSecondaryAction(s));
-                actions.add(VmActions.checkRunning(s.vm(), s.primary()));
+                actions.add(VmActions.checkPrimary(s.vm(), s.primary(), s.secondary().epoch().previous()));
                 actions.add(VmActions.checkIncarnation(s.primary()));
                 actions.add(VmActions.checkIncarnation(s.secondary()));
                 actions.add(renewReservation(s.vm(), s.primary()));
@@ -205,7 +205,7 @@ public final class VmPendingActions {
 
     private static List<VmAction> actionsWhileRunning(Vm vm, ReplicaId replicaId) {
         var actions = new ArrayList<VmAction>();
-        actions.add(VmActions.checkRunning(vm, replicaId));
+        actions.add(VmActions.checkPrimary(vm, replicaId, vm.epoch()));
         actions.add(VmActions.checkIncarnation(replicaId));
         actions.add(renewReservation(vm, replicaId));
         actions.addAll(isoActions(vm, replicaId));

@@ -58,7 +58,7 @@ public final class VmRecovery {
                     when ReplicaIds.proofCovers(fenceProved, replicaId) -> {
                 var builder =
                         onServerLost(new VmDecisionBuilder(context, state), replicaId, List.of());
-                yield (ReplicaIds.mayRunDespiteProof(state.vm(), fenceProved.proof())
+                yield (ReplicaIds.mayRunDespiteProof(state.vm(), replicaId, fenceProved.proof())
                                 ? builder
                                 : onFenceProved(builder, replicaId, fenceProved.proof()))
                         .build();

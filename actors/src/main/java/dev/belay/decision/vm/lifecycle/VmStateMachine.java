@@ -319,9 +319,9 @@ public final class VmStateMachine {
         return switch (input) {
             case VmInput.FenceProved fenceProved
                     when ReplicaIds.proofCovers(fenceProved, state.lostReplica())
-                            && ReplicaIds.mayRunDespiteProof(state.vm(), fenceProved.proof()) ->
+                            && ReplicaIds.mayRunDespiteProof(state.vm(), state.lostReplica(), fenceProved.proof()) ->
                     VmDecisionBuilder.ignored(
-                            "the lease expired, but the lockstep partner may be keeping the instance alive");
+                            "the lease expired, but the instance may be running without it");
             case VmInput.FenceProved fenceProved
                     when ReplicaIds.proofCovers(fenceProved, state.lostReplica()) ->
                     VmRecovery.onFenceProved(

@@ -57,7 +57,7 @@ public final class UnreachablePairs {
                         .isPresent();
     }
 
-    private static boolean isInUnreachablePair(
+    static boolean isInUnreachablePair(
             ServerState.Server server, VmState vm, Predicate<ReplicaId> isPeerUnreachable) {
         return vm instanceof Lockstep pair
                 && pair.spec().isMirrored()
