@@ -32,7 +32,7 @@ final class SlowPeerDetection {
         this.nodes = settings.nodeDirectory();
         this.view = view;
         this.isEnabled = () -> isWanted && clusterVersion.getAsInt() >= MIN_CLUSTER_VERSION;
-        this.disk = new DiskSpeedSensor(settings.disksDir());
+        this.disk = new DiskSpeedSensor(settings.disksDir(), this::isDiskRecordedAsSlow);
         this.exerciser = new LinkExerciser(settings.livenessPorts().node());
     }
 
@@ -56,6 +56,13 @@ final class SlowPeerDetection {
      */
     boolean shouldForward(VmInput input) {
         return !(input instanceof VmInput.GuestDelayed) || (isEnabled.getAsBoolean() && disk.isFast());
+    }
+
+    private boolean isDiskRecordedAsSlow() {
+        return view.get()
+                .server(nodes.self())
+                .flatMap(server -> server.worstUnhealthyComponent(Component.Kind.DISK_SPEED))
+                .isPresent();
     }
 
     private void exerciseSlowLinks() {

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import java.util.function.BooleanSupplier;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
@@ -19,16 +20,18 @@ public final class DiskSpeedSensor implements Sensor {
     private static final Logger log = LoggerFactory.getLogger(DiskSpeedSensor.class);
 
     /** An idle disk with a rate limit completes the first write at once. */
-    private static final int WRITES_PER_POLL = 4;
+    private static final int WRITES_WHEN_IN_DOUBT = 4;
 
-    private static final Duration POLL_TIME_LIMIT = DiskSpeedHistory.SLOW_WRITE.multipliedBy(WRITES_PER_POLL);
+    private static final Duration POLL_TIME_LIMIT = DiskSpeedHistory.SLOW_WRITE.multipliedBy(WRITES_WHEN_IN_DOUBT);
 
     private final Path disksDir;
+    private final BooleanSupplier isRecordedAsSlow;
     private Optional<DiskActivity> lastActivity = Optional.empty();
     private volatile TimeMark lastSampleAt = TimeMark.now();
     private volatile DiskSpeedHistory history = DiskSpeedHistory.EMPTY;
 
-    public DiskSpeedSensor(Path disksDir) {
+    public DiskSpeedSensor(Path disksDir, BooleanSupplier isRecordedAsSlow) {
+        this.isRecordedAsSlow = isRecordedAsSlow;
         this.disksDir = disksDir;
     }
 
@@ -73,12 +76,13 @@ public final class DiskSpeedSensor implements Sensor {
     }
 
     private Duration timeWrite() throws IOException {
+        int maxWrites = history.isFast() && !isRecordedAsSlow.getAsBoolean() ? 1 : WRITES_WHEN_IN_DOUBT;
         var start = TimeMark.now();
         int writes = 0;
         do {
             DiskStallDetector.overwrite(disksDir.resolve(DiskStallDetector.PROBE_FILE));
             writes++;
-        } while (writes < WRITES_PER_POLL && !start.isOlderThan(POLL_TIME_LIMIT));
+        } while (writes < maxWrites && !start.isOlderThan(POLL_TIME_LIMIT));
         return start.elapsed().dividedBy(writes);
     }
 }
