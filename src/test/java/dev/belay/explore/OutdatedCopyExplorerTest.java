@@ -41,6 +41,16 @@ class OutdatedCopyExplorerTest {
         assertThat(log).contains("rejected");
     }
 
+    /** The first confirmation only waits out the lease, which this guest does not need. */
+    @Test
+    void refusesAfterLeaseExpiryAlone() {
+        var log = assertNeeds(
+                Rule.PROOF_BEFORE_OUTDATED_COPY,
+                MIRROR_FALLS_BEHIND + "cut alpha both; run 14; confirm-off alpha; run 14; " + START,
+                "(is active|sends traffic)");
+        assertThat(log).contains("may still be running on alpha");
+    }
+
     @Test
     void refusesCopyOnceResyncHasWrittenToIt() {
         assertNeeds(
