@@ -1,5 +1,6 @@
 package dev.belay.qemu.replication;
 
+import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
 import dev.belay.model.spec.DiskSpec;
@@ -199,9 +200,8 @@ public final class Takeover {
         GuestPriority.reset(replica);
         merge.awaitExitIfMergeFailed();
         removeLockstepBlockNodes(qmp);
-        // Close the flush counter's file, because keeping it open would make QEMU depend on the
-        // local disk.
-        qmp.deleteBlockNodes(List.of(FlushCounter.EXPORT_NAME));
+        // Close these files, because keeping them open would make QEMU depend on the local disk.
+        qmp.deleteBlockNodes(List.of(FlushCounter.EXPORT_NAME, IntactDisks.EXPORT_NAME));
         diskCopies.discardOverlays(replica.spec(), replica.replicaId().epoch());
         lapTimer.lap("released the temporary lockstep disk buffers");
         return lapTimer.timings();
