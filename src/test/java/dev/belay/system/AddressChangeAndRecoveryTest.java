@@ -39,10 +39,12 @@ class AddressChangeAndRecoveryTest {
         long soloCount = countEvents("SoloReached");
         lab.cutPower(cluster.otherServer(survivor));
         awaitEvents("SoloReached", soloCount + 1);
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.node(cluster.otherServer(survivor)).path("state").asText().equals("fenced"));
+        cluster.createVm("paused", TestVm.Disk.SHARED);
         lab.cutPower("witness");
         lab.crashWithoutRestart(survivor);
-        commands.recover(survivor);
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.unpausedQemuProcesses("paused").isEmpty());
+        assertThat(guest.appendLineToDisk("third")).contains(3L);
+        commands.recover(survivor, "mir", "paused");
 
         long mirrorCount = countEvents("MirrorReached");
         var newServers = List.of(lab.addServer(), lab.addServer());
@@ -52,7 +54,7 @@ class AddressChangeAndRecoveryTest {
         awaitEvents("MirrorReached", mirrorCount + 1);
         lab.cutPower(survivor);
         cluster.awaitReachable(guest);
-        assertThat(guest.diskLineCount()).isEqualTo(2);
+        assertThat(guest.diskLineCount()).isEqualTo(3);
     }
 
     private void changeAllAddresses() throws IOException {

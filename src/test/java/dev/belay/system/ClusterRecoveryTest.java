@@ -40,7 +40,7 @@ class ClusterRecoveryTest {
         lab.crashWithoutRestart("alpha");
         assertThat(commands.run("alpha", 1, "recover")).contains("mir: its disks here are up to date", "Nothing was changed");
         assertThat(lab.dataDirectory("alpha").resolve("cluster.json")).doesNotExist();
-        commands.recover("alpha");
+        commands.recover("alpha", "mir", "twin", "sha");
 
         long pid = cluster.nodePid("alpha");
         lab.start("bravo");

@@ -40,7 +40,7 @@ public final class OfflineJournal implements AutoCloseable {
      */
     public OfflineJournal(RaftLogCopy log, Config nodeConfig) {
         this.log = log;
-        var config = ConfigFactory.parseString("pekko { actor.provider = local, loglevel = OFF, stdout-loglevel = OFF }")
+        var config = ConfigFactory.parseString("pekko { actor.provider = local, loggers = [], loglevel = OFF, stdout-loglevel = OFF }")
                 .withFallback(nodeConfig.withOnlyPath("belay.kryo"))
                 .withFallback(ConfigFactory.defaultReference());
         system = ActorSystem.create("offline", ActorSystemSetup.create(BootstrapSetup.create(config), KryoSerializer.setup()));
