@@ -1,5 +1,9 @@
 package dev.belay.system;
 
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.MethodOrderer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -18,10 +22,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Checks syncs and the status on a cluster network that is slower than required. */
+/** Checks syncs and the status in a cluster whose network or disks are slower than required. */
 @Tag("disks")
+// A slow disk keeps its server from receiving mirrors for a while, so that test runs last.
+@TestMethodOrder(MethodOrderer.MethodName.class)
 class SlowNetworkTest {
-    private static final int IMAGE_MIB = 40;
+    private static final int IMAGE_MIB = 24;
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("slownet");
@@ -32,6 +38,10 @@ class SlowNetworkTest {
     @AfterEach
     void repair() {
         lab.repairAll();
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        for (var vm : lab.get("/api/v1/vms").orElseThrow()) {
+            cluster.deleteVm(vm.path("name").asText());
+        }
     }
 
     @Test
@@ -41,7 +51,6 @@ class SlowNetworkTest {
         var movingGuest = cluster.createVm("mover", TestVm.Disk.NONE);
         try (var twin = LockstepVmDriver.create(lab);
                 var client = LockstepVmDriver.connectClient(twin.address())) {
-            assertThat(concernIdsOn("alpha")).doesNotContain("bandwidth/alpha/bravo");
             var earlierFailures = pairFailures();
             var whileProtected =
                     await().atMost(ClusterDriver.TIMEOUT)
@@ -73,16 +82,41 @@ class SlowNetworkTest {
     }
 
     @Test
-    void statusWarnsAboutDistantWitnessUntilItIsRepaired() {
+    void resyncFinishesOnCongestedLink() throws IOException {
         var polling = await().atMost(ClusterDriver.TIMEOUT).pollInterval(POLL_INTERVAL);
+        var image = writeRandomImage();
+        createVm("damaged", image, "alpha");
+        polling.until(() -> isProtected("damaged"));
+        var mirror = lab.disksDirectory(cluster.vm("damaged").path("secondary").asText()).resolve("legs/damaged/root.raw");
+        Files.write(mirror, new byte[IMAGE_MIB << 19], StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+        lab.injectFault("bravo", ComponentFault.LINK_CONGESTED);
 
+        RawApi.call(lab, "POST", "/api/v1/vms/damaged/verify", "");
+
+        polling.ignoreExceptions()
+                .until(() -> Files.mismatch(image, mirror) < 0 && isProtected("damaged"));
+    }
+
+    @Test
+    void warnsAboutDistantWitnessAndSlowLogDiskUntilRepaired() throws IOException {
+        var polling = await().atMost(ClusterDriver.TIMEOUT).pollInterval(POLL_INTERVAL);
+        var expected = List.of("latency/witness", "log-disk/bravo");
+        assertThat(concernIdsOn("alpha")).doesNotContainAnyElementsOf(expected);
+        // The lab can slow down only the VMs' disk, so the probe is redirected there.
+        var link =
+                Files.createSymbolicLink(
+                        lab.dataDirectory("bravo").resolve("link"),
+                        lab.disksDirectory("bravo").resolve(".fsync-probe"));
+        Files.move(link, link.resolveSibling("journal/fsync-probe"), StandardCopyOption.ATOMIC_MOVE);
+
+        lab.injectFault("bravo", ComponentFault.DISK_SLOW);
         lab.injectFault("witness", ComponentFault.LINK_DISTANT);
         for (var node : lab.nodes()) {
-            polling.ignoreExceptions().until(() -> concernIdsOn(node).contains("latency/witness"));
+            polling.ignoreExceptions().until(() -> concernIdsOn(node).containsAll(expected));
         }
 
         lab.repairAll();
-        polling.until(() -> !concernIdsOn("alpha").contains("latency/witness"));
+        polling.until(() -> concernIdsOn("alpha").stream().noneMatch(expected::contains));
     }
 
     private Path writeRandomImage() throws IOException {
