@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import dev.belay.os.BootClock;
 import dev.belay.os.Await;
 import dev.belay.qemu.replication.SyncThrottle;
@@ -58,6 +59,7 @@ final class PairSyncManager {
     private final PacketFilter packetFilter;
     private final PairRegistry pairs;
     private final LinkMeter linkMeter;
+    private final AtomicInteger activeSyncs = new AtomicInteger();
 
     /** Returns the replica's lease deadline, and throws if the lease has expired. */
     private final ToLongFunction<ReplicaId> leaseDeadlineLookup;
@@ -214,7 +216,8 @@ final class PairSyncManager {
                         linkMeter,
                         address.host(),
                         pairs::isAnyPairOverBudget,
-                        address.purpose() == PairPurpose.MIGRATION)) {
+                        address.purpose() == PairPurpose.MIGRATION,
+                        activeSyncs)) {
             return run(
                     sync,
                     replica,

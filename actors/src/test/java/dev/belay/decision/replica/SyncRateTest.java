@@ -31,11 +31,20 @@ class SyncRateTest {
     }
 
     @Test
+    void recoversFromTinySampleWhileDelaysContinue() {
+        var onFastLink = SyncRate.FULL_SPEED.slower(1000, 8);
+        var onSlowLink = SyncRate.onSlowLink(8_000_000, 1).slower(1000, 8);
+
+        assertThat(run(onFastLink, GIGABIT, true, 30).limit()).isEqualTo(GIGABIT / 8);
+        assertThat(run(onSlowLink, 8_000_000, true, 30).limit()).isEqualTo(1_000_000);
+    }
+
+    @Test
     void returnsToFullSpeed() {
         var slowed = run(SyncRate.FULL_SPEED, GIGABIT, true, 1000);
 
         assertThat(run(slowed, GIGABIT, false, 15).limit()).isZero();
-        assertThat(run(SyncRate.onSlowLink(400_000), GIGABIT, false, 40).limit()).isZero();
+        assertThat(run(SyncRate.onSlowLink(400_000, 1), GIGABIT, false, 40).limit()).isZero();
     }
 
     @Test

@@ -23,9 +23,6 @@ public final class MemoryCopy {
     private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
 
 
-    /** Later passes run at full speed, so that a limit never keeps the copy from finishing. */
-    private static final int MAX_THROTTLED_PASSES = 8;
-
     private static final Set<String> TERMINAL_STATUSES =
             Set.of("failed", "cancelled", "completed", "none");
 
@@ -94,8 +91,7 @@ public final class MemoryCopy {
                                 .put("downtime-limit", downtimeLimitMillis(passCount)));
             }
             throttle.recordProgress(ram.path("transferred").asLong());
-            setBandwidthLimit(
-                    passCount <= MAX_THROTTLED_PASSES ? throttle.limit() : SyncRate.UNLIMITED);
+            setBandwidthLimit(throttle.limitForMemoryPass(passCount));
             Await.sleepMillis(4);
         }
     }

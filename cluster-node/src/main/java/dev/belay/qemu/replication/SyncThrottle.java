@@ -37,6 +37,7 @@ public final class SyncThrottle implements AutoCloseable {
     /** Differs from the 100 ms in which QEMU sends its bursts, so that probes see every phase. */
     private static final long PROBE_INTERVAL_MILLIS = 70;
 
+    private static final int MAX_THROTTLED_PASSES = 8;
     private static final int MAX_SLOWDOWN = 8;
     private static final int MAX_URGENT_SLOWDOWN = 2;
 
@@ -44,6 +45,7 @@ public final class SyncThrottle implements AutoCloseable {
     private final String peerHost;
     private final BooleanSupplier areGuestsDelayed;
     private final boolean isUrgent;
+    private final AtomicInteger activeSyncs;
 
     /** The delayed probes minus the prompt ones, since the last adjustment. */
     private final AtomicInteger delayBalance = new AtomicInteger();
@@ -60,33 +62,41 @@ public final class SyncThrottle implements AutoCloseable {
      * Creates a throttle that measures nothing until a copy begins.
      *
      * @param isUrgent whether to yield less, because a server's shutdown may be waiting
+     * @param activeSyncs counts the syncs that are sending; shared by all throttles of this server
      */
     public SyncThrottle(
-            LinkMeter meter, String peerHost, BooleanSupplier areGuestsDelayed, boolean isUrgent) {
+            LinkMeter meter, String peerHost, BooleanSupplier areGuestsDelayed, boolean isUrgent, AtomicInteger activeSyncs) {
         this.meter = meter;
         this.peerHost = peerHost;
         this.areGuestsDelayed = areGuestsDelayed;
         this.isUrgent = isUrgent;
+        this.activeSyncs = activeSyncs;
     }
 
     /** Returns a throttle that never sets a limit. */
     public static SyncThrottle none() {
-        return new SyncThrottle(LinkMeter.NONE, "", () -> false, false);
+        return new SyncThrottle(LinkMeter.NONE, "", () -> false, false, new AtomicInteger());
     }
 
     /** Prepares for a copy of disks or memory. The first call blocks while it measures the link. */
     public void beginCopy() {
         if (!started) {
             started = true;
+            activeSyncs.incrementAndGet();
             bandwidth = meter.bandwidth(peerHost, MAX_BUFFER_BYTES * BUFFERS_PER_SECOND);
-            var idleRoundTrip = meter.roundTrip(peerHost, PROBE_TIMEOUT).orElse(PROBE_TIMEOUT);
+            var roundTrip = meter.roundTrip(peerHost, PROBE_TIMEOUT);
+            if (bandwidth.isEmpty()
+                    && roundTrip.orElse(Duration.ZERO).compareTo(MAX_QUEUING_DELAY) > 0) {
+                // The link is too congested to be measured.
+                bandwidth = Optional.of(SpeedRequirements.MIN_BANDWIDTH);
+            }
+            var idleRoundTrip = roundTrip.orElse(PROBE_TIMEOUT);
             Thread.ofVirtual().name("sync-throttle").start(() -> probeUntilClosed(idleRoundTrip));
         }
         rate =
-                bandwidth
-                        .filter(measured -> measured < SpeedRequirements.MIN_BANDWIDTH)
-                        .map(SyncRate::onSlowLink)
-                        .orElse(SyncRate.FULL_SPEED);
+                isSlowLink()
+                        ? SyncRate.onSlowLink(bandwidth.orElseThrow(), activeSyncs.get())
+                        : SyncRate.FULL_SPEED;
         adjustedAt = TimeMark.now();
         lastSentBytes = 0;
         delayBalance.set(0);
@@ -109,6 +119,14 @@ public final class SyncThrottle implements AutoCloseable {
         return rate.limit();
     }
 
+    /**
+     * Returns the limit for a pass over the guest's memory. Repeated passes must outpace the guest,
+     * or QEMU slows down its CPUs. They yield only on a slow link, and only at first.
+     */
+    public long limitForMemoryPass(int pass) {
+        return pass <= (isSlowLink() ? MAX_THROTTLED_PASSES : 1) ? limit() : SyncRate.UNLIMITED;
+    }
+
     /** Records the total that the current copy has sent, and adjusts the limit when that is due. */
     public void recordProgress(long sentBytes) {
         if (!adjustedAt.isOlderThan(ADJUST_INTERVAL)) {
@@ -120,13 +138,23 @@ public final class SyncThrottle implements AutoCloseable {
         boolean isCongested = delayBalance.getAndSet(0) > 0;
         rate =
                 isCongested || areGuestsDelayed.getAsBoolean()
-                        ? rate.slower(throughput, isUrgent ? MAX_URGENT_SLOWDOWN : MAX_SLOWDOWN)
+                        ? rate.slower(throughput, maxSlowdown())
                         : rate.faster(throughput);
         log.debug("sync to {}: {} bytes/s, congested: {}, {}", peerHost, throughput, isCongested, rate);
         if (rate.limit() != SyncRate.UNLIMITED && !hasLoggedSlowdown) {
             hasLoggedSlowdown = true;
             log.info("Limiting the speed of a sync to {} in favor of running VMs", peerHost);
         }
+    }
+
+    private boolean isSlowLink() {
+        return bandwidth.filter(measured -> measured < SpeedRequirements.MIN_BANDWIDTH).isPresent();
+    }
+
+    /** On a slow link, each sync's peak is the whole bandwidth, so the syncs share the minimum. */
+    private int maxSlowdown() {
+        return (isUrgent ? MAX_URGENT_SLOWDOWN : MAX_SLOWDOWN)
+                * (isSlowLink() ? activeSyncs.get() : 1);
     }
 
     private void probeUntilClosed(Duration idleRoundTrip) {
@@ -143,6 +171,9 @@ public final class SyncThrottle implements AutoCloseable {
 
     @Override
     public void close() {
+        if (started && !closed) {
+            activeSyncs.decrementAndGet();
+        }
         closed = true;
     }
 }
