@@ -80,7 +80,7 @@ record ClusterStatusReader(
 
     @Override
     public long changeCount() {
-        return model.changeCount();
+        return model.changeCount() + replicaCheck.changeCount();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.belay.cluster.liveness;
 
+import java.util.concurrent.atomic.AtomicLong;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -46,6 +47,7 @@ public final class RunningReplicaCheck {
     private final ClusterModel model;
     private final BooleanSupplier hasQuorum;
     private final Map<ServerName, Replies> repliesByServer = new ConcurrentHashMap<>();
+    private final AtomicLong changeCount = new AtomicLong();
     private volatile TimeMark lastQuorum = TimeMark.now();
 
     public RunningReplicaCheck(
@@ -76,6 +78,11 @@ public final class RunningReplicaCheck {
                 .collect(toSet());
     }
 
+    /** Returns a counter that increases with each reply, so that the web console refreshes. */
+    public long changeCount() {
+        return changeCount.get();
+    }
+
     private boolean isConfirmed(ReplicaId replica) {
         var replies = repliesByServer.get(replica.server());
         return replies != null && replies.hasReplied && !replies.missing.contains(replica);
@@ -102,6 +109,7 @@ public final class RunningReplicaCheck {
             try {
                 replies.missing = queryMissing(node);
                 replies.hasReplied = true;
+                changeCount.incrementAndGet();
             } finally {
                 replies.isPending = false;
             }

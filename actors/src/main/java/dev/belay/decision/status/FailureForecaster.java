@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.model.spec.DiskKind;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.Decision.Accepted;
@@ -115,8 +116,17 @@ public final class FailureForecaster {
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
-                                "Paused until quorum is restored."))
+                                describePause(vmState.spec())))
                 .toList();
+    }
+
+    private static String describePause(VmSpec spec) {
+        if (spec.runsOnXen()) {
+            return "Killed, because a Xen guest cannot pause. It restarts when quorum is restored.";
+        }
+        return spec.disks().stream().anyMatch(disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly())
+                ? "Paused until quorum is restored. It reboots if that takes longer than belay.lease.shared-disk-pause."
+                : "Paused until quorum is restored.";
     }
 
     private List<VmForecast> forecastAffectedVms() {
