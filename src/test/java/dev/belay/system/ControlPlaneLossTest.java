@@ -143,7 +143,7 @@ class ControlPlaneLossTest {
 
     /**
      * Simulates a shutdown triggered by a UPS. If the other voters exited before the last guest had
-     * stopped, that guest's server would lose its lease and kill the guest.
+     * stopped, that guest's server would lose its lease and pause the guest.
      */
     @Test
     void simultaneousShutdownKeepsQuorumUntilLastGuestStops() {

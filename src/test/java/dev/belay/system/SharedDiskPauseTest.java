@@ -36,6 +36,7 @@ class SharedDiskPauseTest {
     @BeforeAll
     static void createVms() {
         var driver = new ClusterDriver(LAB.lab());
+        driver.finishUpdate();
         for (var name : List.of(PLAIN, FAST)) {
             var vm = TestVm.of(name).withDisk(TestVm.Disk.SHARED).withFastPath(name.equals(FAST));
             var guest = new GuestClient(LAB.lab().createVm(vm.withBootTimeout(TIMEOUT)).address());

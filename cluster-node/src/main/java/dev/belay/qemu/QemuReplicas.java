@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.model.Epoch;
@@ -228,6 +229,9 @@ final class QemuReplicas implements Replicas {
             if (replica.replicaId().incarnation().equals(incarnation)) {
                 replica.watchdogs()
                         .onLeaseGranted(deadline, () -> onResumeAfterLeaseExpiry(replica));
+                if (context.clusterVersion().getAsInt() >= EpochFiles.MIN_CLUSTER_VERSION) {
+                    replica.watchdogs().allowFullPause(context.settings().sharedDiskPause());
+                }
                 if (replica.isRunning()) {
                     taps.addAll(replica.taps());
                 }

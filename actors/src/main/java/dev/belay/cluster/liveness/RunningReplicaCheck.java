@@ -35,8 +35,12 @@ public final class RunningReplicaCheck {
     /** Longer than an election, but too short for a lease to expire. */
     private static final Duration TOLERATED_QUORUM_LOSS = Duration.ofMillis(1500);
 
+    /** After this time the log is trusted, so that a blocked port does not make VMs look down. */
+    private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(10);
+
     /** What one server has replied since its last outage. */
     private static final class Replies {
+        volatile TimeMark lastReplyOrStart = TimeMark.now();
         volatile boolean isPending;
         volatile boolean hasReplied;
         volatile Set<ReplicaId> missing = Set.of();
@@ -107,26 +111,30 @@ public final class RunningReplicaCheck {
         replies.isPending = true;
         Thread.startVirtualThread(() -> {
             try {
-                replies.missing = queryMissing(node);
-                replies.hasReplied = true;
-                changeCount.incrementAndGet();
+                recordReply(replies, queryMissing(node));
+            } catch (IOException _) {
+                if (replies.lastReplyOrStart.isOlderThan(REPLY_TIMEOUT)) {
+                    recordReply(replies, Set.of());
+                }
             } finally {
                 replies.isPending = false;
             }
         });
     }
 
-    private Set<ReplicaId> queryMissing(NodeDirectory.Node node) {
+    private void recordReply(Replies replies, Set<ReplicaId> missing) {
+        replies.missing = missing;
+        replies.hasReplied = true;
+        replies.lastReplyOrStart = TimeMark.now();
+        changeCount.incrementAndGet();
+    }
+
+    private Set<ReplicaId> queryMissing(NodeDirectory.Node node) throws IOException {
         // Read the log first, so that a VM that starts during the query is not taken as missing.
         var expected = recordedReplicas().filter(id -> id.server().equals(node.name())).toList();
-        try {
-            return expected.isEmpty()
+        return expected.isEmpty()
                     ? Set.of()
                     : missingFrom(LivenessPortClient.query(node, port, REQUEST), expected);
-        } catch (IOException _) {
-            // A blocked port must not make VMs look down. A failed server becomes unreachable.
-            return Set.of();
-        }
     }
 
     /** Returns the replicas of the VMs that could be shown as protected. */

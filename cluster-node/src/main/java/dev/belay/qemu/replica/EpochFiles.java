@@ -20,6 +20,9 @@ import org.slf4j.LoggerFactory;
  * files only speed up a failover; the locks keep it safe.
  */
 public final class EpochFiles {
+    /** The cluster version from which every server writes these files. */
+    public static final int MIN_CLUSTER_VERSION = 4;
+
     private static final Logger log = LoggerFactory.getLogger(EpochFiles.class);
 
     private EpochFiles() {}
@@ -39,7 +42,7 @@ public final class EpochFiles {
                 }
             } catch (IOException e) {
                 log.warn(
-                        "{}: cannot write the epoch file beside {}, so a failover may have to wait for belay.lease.shared-disk-pause: {}",
+                        "{}: cannot write the epoch file beside {}, so the VM may pause only briefly, and its failover may be slower: {}",
                         replica.vm(),
                         disk,
                         e.toString());

@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import dev.belay.os.TimeMark;
 import java.util.function.Predicate;
 import java.time.Duration;
@@ -36,7 +37,11 @@ public final class ReplicaWatchdogs {
     /** How much later than this server another one may get its lease back after a common outage. */
     private static final Duration PEER_RESUME_GRACE = Duration.ofSeconds(2);
 
+    /** The longest pause with a shared disk if a failover may have to wait for its end. */
+    private static final Duration SHORT_PAUSE = Duration.ofSeconds(10);
+
     private final Replica replica;
+    private final AtomicBoolean allServersWriteEpochFiles = new AtomicBoolean();
     private final Watchdog qemuWatchdog;
     private final Watchdog storageWatchdog;
     private final Watchdog tpmWatchdog;
@@ -122,13 +127,17 @@ public final class ReplicaWatchdogs {
      *
      * @param sharedDiskPause the longest pause if the replica keeps a shared disk locked
      */
-    public void enablePausing(Duration sharedDiskPause) {
-        boolean holdsDiskLock =
-                !replica.manifest().isMirror()
-                        && !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();
+    public synchronized void enablePausing(Duration sharedDiskPause) {
+        boolean endsAtFailover =
+                allServersWriteEpochFiles.get()
+                        && Files.isSymbolicLink(replica.files().epochFileLink());
+        var limit =
+                endsAtFailover || sharedDiskPause.compareTo(SHORT_PAUSE) < 0
+                        ? sharedDiskPause
+                        : SHORT_PAUSE;
         Predicate<Watchdog> enable =
-                holdsDiskLock
-                        ? watchdog -> watchdog.enableLimitedPausing(sharedDiskPause, replica.files())
+                holdsDiskLock()
+                        ? watchdog -> watchdog.enableLimitedPausing(limit, replica.files())
                         : Watchdog::enablePausing;
         if (!activeWatchdogs().stream().allMatch(enable)) {
             log.warn(
@@ -141,6 +150,27 @@ public final class ReplicaWatchdogs {
         } catch (IOException e) {
             log.warn("{}: cannot record that it can pause: {}", replica.replicaId(), e.toString());
         }
+    }
+
+    /**
+     * Raises the pause limit from {@link #SHORT_PAUSE}, once every server writes {@link
+     * EpochFiles}. Repeated calls have no effect. This method does not block.
+     */
+    public void allowFullPause(Duration sharedDiskPause) {
+        if (allServersWriteEpochFiles.compareAndSet(false, true) && holdsDiskLock()) {
+            Thread.startVirtualThread(() -> updatePauseLimit(sharedDiskPause));
+        }
+    }
+
+    private synchronized void updatePauseLimit(Duration sharedDiskPause) {
+        if (replica.isRunning() && Files.exists(replica.files().pausableMarker())) {
+            enablePausing(sharedDiskPause);
+        }
+    }
+
+    private boolean holdsDiskLock() {
+        return !replica.manifest().isMirror()
+                && !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();
     }
 
     /** Pauses the replica until the next lease grant, if pausing is enabled. */

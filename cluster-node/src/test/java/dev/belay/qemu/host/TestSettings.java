@@ -24,7 +24,7 @@ public final class TestSettings {
                 .serverName("alpha")
                 .nbdAddress("127.0.0.1")
                 .killBudget(Duration.ofMillis(250))
-                .sharedDiskPause(Duration.ofSeconds(10))
+                .sharedDiskPause(Duration.ofSeconds(15))
                 .timeout(Duration.ofSeconds(30))
                 .pairs(PairSettings.DEFAULT)
                 .confinement(ConfinementSettings.DEFAULT);
