@@ -98,8 +98,7 @@ class PairExplorerTest {
                     Map.entry(Rule.LOCKSTEP_BEFORE_PROMOTION, 288L),
                     Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 7L),
                     Map.entry(Rule.ONLY_IPV4, 3L),
-                    Map.entry(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION, 3L),
-                    Map.entry(Rule.ENFORCE_LEASE_IN_LOCKSTEP, 106830L));
+                    Map.entry(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION, 3L));
 
     static Stream<Arguments> rules() {
         return DisabledRuleRun.ruleAndSeedArguments(VIOLATING_SEEDS);
@@ -123,6 +122,9 @@ class PairExplorerTest {
                         // confirms that lockstep is intact. The rule is redundant, because a paused
                         // replica sends no such confirmations and gets none in return.
                         Rule.RESUME_REQUIRES_LEASE,
+                        // Until lockstep is committed, the primary has the only disk copy, so lease
+                        // expiry proves nothing about it either (safety rule 34).
+                        Rule.ENFORCE_LEASE_IN_LOCKSTEP,
                         // This rule blocks the output of a replica that resumes after a pause. It
                         // is redundant, because the replica has already blocked its output on
                         // losing its peer.

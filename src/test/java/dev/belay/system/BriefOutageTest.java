@@ -95,6 +95,11 @@ class BriefOutageTest {
     }
 
     private static void assertVmsSurviveNetworkOutage() {
+        // Without its mirror, the VM would not pause (safety rule 34).
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(
+                        () -> cluster.vm("mirrored"),
+                        vm -> vm.path("state").asText().equals("Running") && vm.hasNonNull("secondary"));
         var before =
                 List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
         var outage =

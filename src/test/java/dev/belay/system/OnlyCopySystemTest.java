@@ -57,10 +57,9 @@ class OnlyCopySystemTest {
         // The new node process has had a lease by now, which must not have restored a deadline.
         lab.cutNetwork(server, Lab.Direction.BOTH);
         awaitServerState(server, "out-of-reach");
-        confirmOff(server);
-        awaitServerState(server, "fenced");
         await().atMost(TIMEOUT)
                 .until(() -> callWitness("DELETE", "vms/pinned?force=true", "") < 300);
+        awaitServerState(server, "fenced");
         assertKeepsWriting(guest);
         assertThat(guest.bootId()).contains(bootId);
         assertThat(cluster.vm("pinned").path("state").asText()).isEqualTo("FailingOver");
@@ -103,6 +102,17 @@ class OnlyCopySystemTest {
         cluster.deleteVm(vm.name());
     }
 
+    @Test
+    void oneConfirmationReleasesVmOfDeadServer() {
+        lab.createVm(TestVm.of("stranded").withDisk(TestVm.Disk.LOCAL).withoutGuest());
+        cluster.awaitRunning("stranded");
+        var server = cluster.serverOf("stranded");
+        lab.cutPower(server);
+        awaitServerState(server, "out-of-reach");
+        confirmOff(server);
+        cluster.deleteVm("stranded");
+    }
+
     private MirroredVmDriver createVmWithDataToSync(String name) throws IOException {
         var data = new byte[24 << 20];
         new Random(1).nextBytes(data);
@@ -124,8 +134,7 @@ class OnlyCopySystemTest {
                             .put("name", "random")
                             .put("kind", "mirrored")
                             .put("sizeMiB", 24)
-                            .put("format", "raw")
-                            .put("path", image.toString());
+                            .put("image", image.toString());
                     return spec;
                 });
         var guest = new GuestClient(created.address());

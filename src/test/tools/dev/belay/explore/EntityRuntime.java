@@ -376,7 +376,7 @@ final class EntityRuntime {
                         world.disarmPeriod.isEmpty(),
                         FutileFencing.isFutile(
                                 live,
-                                vm -> world.journal.vmState(config.vmIndex(vm)),
+                                vm -> stateSeenByEntities(config.vmIndex(vm)),
                                 this::isUnreachable),
                         fencingMode(entity),
                         entity.sequenceNr + 1));
@@ -387,6 +387,10 @@ final class EntityRuntime {
                     "%s is fenced although %d of %d servers vanished at once"
                             .formatted(config.servers().get(server), lostCount, serverCount));
         }
+    }
+
+    private VmState stateSeenByEntities(int vm) {
+        return world.journal.stateSeenByEntity(vm, world.journal.vmState(vm));
     }
 
     private boolean isUnreachable(ReplicaId replica) {

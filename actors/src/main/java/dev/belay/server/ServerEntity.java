@@ -319,7 +319,7 @@ public final class ServerEntity
         if (loss.processDead() || silentTooLong) {
             return ServerInput.FencingMode.AT_ONCE;
         }
-        return environment.hostsLockstepReplicas(name)
+        return environment.needsPowerOff(name)
                 ? ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY
                 : ServerInput.FencingMode.AFTER_LEASE_EXPIRY;
     }

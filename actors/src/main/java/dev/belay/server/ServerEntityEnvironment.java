@@ -52,11 +52,8 @@ public interface ServerEntityEnvironment {
      */
     boolean isFencingFutile(ServerName server);
 
-    /**
-     * Returns whether the server hosts a lockstep VM. Such a VM can keep running after the server's
-     * lease expires.
-     */
-    boolean hostsLockstepReplicas(ServerName server);
+    /** Returns whether a VM needs the server powered off, because lease expiry is not enough. */
+    boolean needsPowerOff(ServerName server);
 
     /**
      * Returns how long a server may be unresponsive before its fence agent is called, or empty if

@@ -59,6 +59,8 @@ public final class Samples {
 
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
     public static final PairAddress MIGRATION_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);
+    public static final FencingProof POWER_OFF_PROOF =
+            new FencingProof(FencingProof.Kind.AGENT, "powered off", NOW);
     public static final FencingProof LEASE_EXPIRY_PROOF =
             new FencingProof(FencingProof.Kind.LEASE, "waited", NOW);
 

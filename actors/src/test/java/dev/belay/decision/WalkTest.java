@@ -1,5 +1,6 @@
 package dev.belay.decision;
 
+import dev.belay.decision.vm.state.OnlyCopy;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
@@ -364,7 +365,7 @@ class WalkTest {
                     new VmInput.FenceProved(
                             s.lostReplica().server(),
                             s.lostReplica().incarnation(),
-                            LEASE_EXPIRY_PROOF);
+                            OnlyCopy.replica(s).isPresent() ? Samples.POWER_OFF_PROOF : LEASE_EXPIRY_PROOF);
             case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastReplicaId().epoch());
         };
     }

@@ -116,7 +116,7 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean hostsLockstepReplicas(ServerName server) {
+        public boolean needsPowerOff(ServerName server) {
             return false;
         }
 

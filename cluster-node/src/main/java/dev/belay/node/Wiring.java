@@ -12,7 +12,7 @@ import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.placement.FailoverCandidates;
-import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.entity.ClusterEntity;
 import dev.belay.feature.drill.DrillRunner;
@@ -202,9 +202,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public boolean hostsLockstepReplicas(ServerName server) {
-        return model.activeVms().values().stream()
-                .anyMatch(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
+    public boolean needsPowerOff(ServerName server) {
+        return FutileFencing.needsPowerOff(server, model.activeVms().values());
     }
 
     @Override

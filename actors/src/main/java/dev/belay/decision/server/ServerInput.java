@@ -96,8 +96,8 @@ public sealed interface ServerInput {
          */
         AFTER_LEASE_EXPIRY,
         /**
-         * Fence after the lease has expired, and also call the fence agent. The server has lockstep
-         * VMs, which can keep running without a lease (safety rule 14).
+         * Fence after the lease has expired, and also call the fence agent. The server has VMs that
+         * can keep running without a lease (safety rules 14, 34).
          */
         POWER_OFF_AFTER_LEASE_EXPIRY,
         /**

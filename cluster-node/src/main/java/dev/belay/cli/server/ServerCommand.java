@@ -259,8 +259,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Confirm that a server is powered off, so that its VMs fail over when its lease expires.",
                 "Check the machine itself first. If it is still running, its VMs will be stopped there.",
-                "A VM whose only up-to-date disks are there needs a confirmation after the server is fenced.",
-                "WARNING: If the server is already fenced, Belay relies on your confirmation alone.",
+                "WARNING: If the server is already fenced or has a VM's only disk copy, Belay relies on your confirmation alone.",
                 "If you are wrong, such a VM or a lockstep VM may run twice (split brain)."
             })
     int confirmOff(

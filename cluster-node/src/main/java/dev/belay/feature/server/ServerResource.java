@@ -1,5 +1,10 @@
 package dev.belay.feature.server;
 
+import java.util.concurrent.CompletableFuture;
+import dev.belay.http.HandlerGroup;
+import java.time.Duration;
+import dev.belay.os.Await;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -34,6 +39,9 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 record ServerResource(
         ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter)
         implements Resource {
+    /** With a lease longer than this, the operator has to repeat a power-off confirmation. */
+    private static final Duration FENCING_TIMEOUT = Duration.ofSeconds(8);
+
     private static final int MAX_NAME_LENGTH = 60;
     private static final String RESTART_VMS_PARAMETER = "restartVms";
 
@@ -104,11 +112,36 @@ record ServerResource(
                             fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals),
                             expectedValue);
                 });
+        boolean wasSpared = isSparedForOnlyCopy(server);
+        var response = submitConfirmation(request, server);
+        // The first confirmation only fences the server. A VM on its only disk copy also needs the
+        // one that counts as proof, which the server's entity accepts only after that.
+        return wasSpared && awaitFenced(name)
+                ? submitConfirmation(request, server)
+                : response;
+    }
+
+    private HttpResponse submitConfirmation(HttpRequest request, NodeInfo server) {
+        boolean isResponding = new NodeLookup(api.reader()).server(server.name().value()).reachable();
         return submit(
                 Caller.of(request),
                 server,
-                new ServerInput.ConfirmOff(incarnation(server), server.reachable()),
+                new ServerInput.ConfirmOff(incarnation(server), isResponding),
                 "Retrying is safe as long as the server is powered off");
+    }
+
+    private boolean isSparedForOnlyCopy(NodeInfo server) {
+        return server.state().equals("out-of-reach")
+                && api.reader().vms().stream()
+                        .flatMap(vm -> OnlyCopy.replica(vm).stream())
+                        .anyMatch(replica -> replica.server().equals(server.name()));
+    }
+
+    private boolean awaitFenced(String name) {
+        var nodes = new NodeLookup(api.reader());
+        return HandlerGroup.await(CompletableFuture.supplyAsync(() ->
+                Await.until(FENCING_TIMEOUT, 100, () -> nodes.server(name).state().equals("fenced")),
+                Thread::startVirtualThread));
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {

@@ -283,7 +283,11 @@ final class PairMonitor {
         new MirrorMonitor(
                         member.state().secondaryAddress(),
                         settings.mirrorTimeout(),
-                        member.replica().watchdogs()::wasLeaseGrantedSince,
+                        // An incomplete copy can be dropped without quorum, and would block the
+                        // writes of a guest that needs no lease (safety rule 34).
+                        since ->
+                                !member.state().hasCompletedSync()
+                                        || member.replica().watchdogs().wasLeaseGrantedSince(since),
                         isBorrowingDisks)
                 .run(
                         () ->

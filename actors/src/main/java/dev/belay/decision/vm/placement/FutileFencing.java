@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.placement;
 
+import java.util.Collection;
+import dev.belay.model.ServerName;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -48,8 +50,31 @@ public final class FutileFencing {
                         .filter(vm ->
                                 !UnreachablePairs.isInUnreachablePair(server, vm, isPeerUnreachable))
                         .toList();
-        return vms.stream().anyMatch(vm -> vm.vm().shouldRun() && isOn(server, OnlyCopy.replica(vm)))
+        return vms.stream().anyMatch(vm -> !isBeingKilled(vm) && isOn(server, OnlyCopy.replica(vm)))
                 && vms.stream().noneMatch(vm -> needsFencing(server, vm));
+    }
+
+    /**
+     * Returns whether a server's fence agent should cut the power after the lease has expired,
+     * because a VM waits for more than lease expiry (safety rules 14, 34). A guest on its only disk
+     * copy is not powered off merely for a peer that another VM has dropped.
+     */
+    public static boolean needsPowerOff(ServerName server, Collection<Present> vms) {
+        var onlyCopies =
+                vms.stream()
+                        .filter(vm -> OnlyCopy.replica(vm).map(ReplicaId::server).equals(Optional.of(server)))
+                        .toList();
+        var pairs = vms.stream().filter(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
+        if (onlyCopies.isEmpty()) {
+            return pairs.findAny().isPresent();
+        }
+        return onlyCopies.stream().allMatch(FutileFencing::isBeingKilled)
+                || pairs.anyMatch(vm -> vm instanceof VmState.Lockstep || vm instanceof VmState.FailingOver);
+    }
+
+    /** Returns whether the user has given up the guest. A graceful stop waits for the server. */
+    private static boolean isBeingKilled(Present state) {
+        return !state.vm().shouldRun() && state instanceof VmState.Stopping stopping && stopping.kill();
     }
 
     private static boolean needsFencing(ServerState.Server server, Present state) {

@@ -126,9 +126,22 @@ class OnlyCopyTest {
     }
 
     @Test
-    void fencesOnceNoGuestThereShouldRun() {
-        var stopping = after(RUNNING, new VmInput.Stop(true));
+    void powersOffOnceAllGuestsThereAreToBeKilled() {
+        var stopping = (VmState.Present) after(RUNNING, new VmInput.Stop(true));
         assertThat(isFencingFutile(RUNNING, stopping)).isTrue();
         assertThat(isFencingFutile(stopping, stopping)).isFalse();
+        assertThat(isFencingFutile(after(RUNNING, new VmInput.Stop(false)), stopping)).isTrue();
+        assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(stopping))).isTrue();
+        assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(stopping, RUNNING))).isFalse();
+    }
+
+    @Test
+    void doesNotPowerOffGuestForDroppedMirror() {
+        var other =
+                new Running(
+                        VM.withUpToDateDisksOn(BETA, GAMMA).withTerminatingReplica(ALPHA_REPLICA),
+                        BETA_REPLICA);
+        assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(other))).isTrue();
+        assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(other, RUNNING))).isFalse();
     }
 }

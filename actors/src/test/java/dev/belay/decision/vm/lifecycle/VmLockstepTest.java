@@ -489,7 +489,7 @@ class VmLockstepTest {
                     stateAfter(
                             unpaired,
                             ONLY_BETA_UP,
-                            new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
+                            new VmInput.FenceProved(ALPHA, INCARNATION_2, Samples.POWER_OFF_PROOF));
             assertThat(fenced)
                     .isInstanceOfSatisfying(
                             VmState.Waiting.class,
@@ -770,11 +770,11 @@ class VmLockstepTest {
         void sendsCurrentProtectionLevelToServer() {
             var running = new Running(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA);
             assertThat(VmPendingActions.pendingActions(running))
-                    .contains(new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.SYSTEM));
+                    .contains(new VmAction.CheckRunningAsOnlyCopy(ALPHA_REPLICA, ProtectionLevel.SYSTEM, EPOCH_8));
             var lowered =
                     stateAfter(running, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(VmPendingActions.pendingActions(lowered))
-                    .contains(new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.RESTART));
+                    .contains(new VmAction.CheckRunningAsOnlyCopy(ALPHA_REPLICA, ProtectionLevel.RESTART, EPOCH_8));
         }
 
         @Test

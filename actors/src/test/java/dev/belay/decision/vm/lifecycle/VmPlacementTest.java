@@ -101,7 +101,7 @@ class VmPlacementTest {
                         new VmInput.FenceProved(
                                 ALPHA,
                                 INCARNATION_2,
-                                new FencingProof(FencingProof.Kind.LEASE, "lease expired", NOW)));
+                                new FencingProof(FencingProof.Kind.AGENT, "powered off", NOW)));
 
         assertThat(fenced).isInstanceOf(Waiting.class);
         assertThat(VmExplanation.of(fenced, ONLY_BETA_UP.view()))

@@ -180,7 +180,7 @@ class UnreachablePairsTest {
     }
 
     @Test
-    void leaseExpiryAllowsRestartAfterTakeover() {
+    void winnerHasOnlyDiskCopyAfterTakeover() {
         VmState state =
                 new GoingSolo(
                         VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
@@ -190,6 +190,8 @@ class UnreachablePairsTest {
         state = stateAfter(state, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         assertThat(((VmState.Present) state).vm().terminatingReplicas()).isEmpty();
         assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
+                .isInstanceOf(FailingOver.class);
+        assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.AGENT)))
                 .isInstanceOf(Waiting.class);
     }
 
