@@ -99,6 +99,7 @@ class SlowPeerExplorerTest {
         assertThat(cluster.peer()).as("the guest does not wait").isEqualTo(1);
         cluster.delayGuest();
         assertThat(cluster.peer()).isEqualTo(-1);
+        cluster.report(1, Kind.MEMORY, Health.HEALTHY);
         cluster.report(1, Kind.DISK_SPEED, Health.UNKNOWN);
         cluster.run(60);
         assertThat(cluster.peer()).as("a restarted sensor knows nothing yet").isEqualTo(-1);

@@ -54,6 +54,11 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         return health.compareTo(Health.DEGRADED) >= 0;
     }
 
+    /** Excludes links, because one server's report does not show which end is at fault, if any. */
+    public boolean degradesServer() {
+        return isUnhealthy() && !kind.describesLink();
+    }
+
     /** Keeps the text short, because it appears whenever the server's state is logged. */
     @Override
     public String toString() {

@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import java.util.function.Predicate;
+import java.util.ArrayList;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.liveness.LinkExerciser;
 import dev.belay.config.NodeSettings;
@@ -21,6 +23,9 @@ final class SlowPeerDetection {
     /** Older nodes cannot read the reports. */
     private static final int MIN_CLUSTER_VERSION = 4;
 
+    /** Keeps a restart of the node process from skipping the wait for a recovery. */
+    private static final int POLLS_BEFORE_TRUST = 30;
+
     private final NodeDirectory nodes;
     private final Supplier<ClusterView> view;
     private final BooleanSupplier isEnabled;
@@ -32,18 +37,19 @@ final class SlowPeerDetection {
         this.nodes = settings.nodeDirectory();
         this.view = view;
         this.isEnabled = () -> isWanted && clusterVersion.getAsInt() >= MIN_CLUSTER_VERSION;
-        this.disk = new DiskSpeedSensor(settings.disksDir(), this::isDiskRecordedAsSlow);
+        this.disk = new DiskSpeedSensor(settings.disksDir(), () -> !recorded(Component.Kind.DISK_SPEED::equals).isEmpty());
         this.exerciser = new LinkExerciser(settings.livenessPorts().node());
     }
 
     Sensor diskSensor() {
-        return whenEnabled(disk, disk::poll);
+        return whenEnabled(disk, Component.Kind.DISK_SPEED::equals, disk::poll);
     }
 
     Sensor linkSensor() {
         var links = new LinkSpeedSensor(nodes);
         return whenEnabled(
                 links,
+                Component.Kind::describesLink,
                 () -> {
                     exerciseSlowLinks();
                     return links.poll();
@@ -58,23 +64,24 @@ final class SlowPeerDetection {
         return !(input instanceof VmInput.GuestDelayed) || (isEnabled.getAsBoolean() && disk.isFast());
     }
 
-    private boolean isDiskRecordedAsSlow() {
-        return view.get()
-                .server(nodes.self())
-                .flatMap(server -> server.worstUnhealthyComponent(Component.Kind.DISK_SPEED))
-                .isPresent();
+    /** Returns this server's components in the cluster log, which has only the slow speeds. */
+    private List<Component> recorded(Predicate<Component.Kind> kinds) {
+        return view.get().server(nodes.self()).stream()
+                .flatMap(server -> server.components().stream())
+                .filter(component -> kinds.test(component.kind()))
+                .toList();
     }
 
     private void exerciseSlowLinks() {
-        view.get().server(nodes.self()).stream()
-                .flatMap(server -> server.components().stream())
-                .filter(component -> component.kind().describesLink())
+        recorded(Component.Kind::describesLink).stream()
                 .flatMap(link -> nodes.node(new ServerName(link.name())).stream())
                 .forEach(peer -> exerciser.exercise(peer.address()));
     }
 
-    private Sensor whenEnabled(Sensor sensor, Supplier<List<Component>> readings) {
+    private Sensor whenEnabled(Sensor sensor, Predicate<Component.Kind> kinds, Supplier<List<Component>> readings) {
         return new Sensor() {
+            private long polls;
+
             @Override
             public String name() {
                 return sensor.name();
@@ -87,7 +94,20 @@ final class SlowPeerDetection {
 
             @Override
             public List<Component> poll() {
-                return isEnabled.getAsBoolean() ? readings.get() : List.of();
+                var result = new ArrayList<Component>();
+                if (isEnabled.getAsBoolean()) {
+                    result.addAll(readings.get());
+                }
+                if (++polls <= POLLS_BEFORE_TRUST) {
+                    return result.stream().filter(Component::isUnhealthy).toList();
+                }
+                // Clear what is no longer measured, such as the link to a removed server.
+                for (var old : recorded(kinds)) {
+                    if (result.stream().noneMatch(old::isSameComponent)) {
+                        result.add(new Component(old.kind(), old.name(), Component.Health.HEALTHY, ""));
+                    }
+                }
+                return result;
             }
         };
     }

@@ -1,5 +1,6 @@
 package dev.belay.decision.server;
 
+import java.util.stream.Stream;
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
@@ -161,10 +162,7 @@ public final class ServerStateMachine {
         if (!report.incarnation().equals(state.server().incarnation())) {
             return ignored("not about the current incarnation " + state.server().incarnation());
         }
-        var components =
-                report.components().stream()
-                        .flatMap(reading -> componentToStore(state, reading).stream())
-                        .toList();
+        var components = componentsToStore(state.components(), report.components());
         return components.equals(state.components())
                 ? ignored("already known")
                 : accepted(new ServerEvent.ComponentsChanged(at, components));
@@ -174,13 +172,14 @@ public final class ServerStateMachine {
      * Stores a speed only while it is too low. A slow disk or link stays slow until it is measured
      * again, even if the node process restarts (safety rule 37).
      */
-    private static Optional<Component> componentToStore(Live state, Component reading) {
-        if (!reading.kind().describesSpeed() || reading.isUnhealthy()) {
-            return Optional.of(reading);
-        }
-        return reading.health() == Component.Health.UNKNOWN
-                ? state.components().stream().filter(reading::isSameComponent).findFirst()
-                : Optional.empty();
+    private static List<Component> componentsToStore(List<Component> stored, List<Component> readings) {
+        var measured = readings.stream().filter(reading -> reading.health() != Component.Health.UNKNOWN).toList();
+        return Stream.concat(
+                        readings.stream().filter(reading -> !reading.kind().describesSpeed() || reading.isUnhealthy()),
+                        stored.stream()
+                                .filter(old -> old.kind().describesSpeed())
+                                .filter(old -> measured.stream().noneMatch(old::isSameComponent)))
+                .toList();
     }
 
     static Decision<ServerEvent, ServerAction> onPrerequisitesReported(

@@ -39,9 +39,7 @@ final class NodeConcerns {
     static List<RootCause> findRootCauses(ObservedNode node, ClusterView view) {
         var concerns = new NodeConcerns(node);
         concerns.checkStatus(view);
-        node.unhealthyComponents().stream()
-                .filter(component -> !component.kind().describesLink())
-                .forEach(concerns::addComponentCause);
+        node.unhealthyComponents().forEach(concerns::addComponentCause);
         view.server(node.name()).ifPresent(server -> concerns.checkLinks(server, view));
         concerns.checkOtherProblems();
         return concerns.causes;

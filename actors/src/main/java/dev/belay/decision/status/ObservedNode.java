@@ -75,7 +75,7 @@ public record ObservedNode(
                 .map(ServerState.Live::components)
                 .orElse(List.of())
                 .stream()
-                .filter(Component::isUnhealthy)
+                .filter(Component::degradesServer)
                 .toList();
     }
 

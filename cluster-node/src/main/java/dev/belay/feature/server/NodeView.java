@@ -160,7 +160,7 @@ public record NodeView(
     }
 
     private static Stream<Component> unhealthyComponents(List<Component> components) {
-        return components.stream().filter(Component::isUnhealthy);
+        return components.stream().filter(Component::degradesServer);
     }
 
     private static String describeUnhealthyComponents(List<Component> components) {
