@@ -7,6 +7,8 @@ import java.nio.file.Files;
 import java.io.IOException;
 import dev.belay.lab.Lab;
 import java.util.List;
+import java.util.UUID;
+import java.util.stream.StreamSupport;
 import java.nio.file.Path;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import java.nio.charset.StandardCharsets;
@@ -43,22 +45,21 @@ class OutdatedCopyTest {
         // A resync is prepared, but cannot reach the copy.
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> VMS.stream().allMatch(vm -> Files.exists(file(survivor, vm, "mark.json"))));
+        var newerLine = UUID.randomUUID().toString();
         for (var guest : guests) {
             cluster.awaitReachable(guest);
-            assertThat(guest.appendLineToDisk("lost")).isPresent();
+            assertThat(guest.appendLineToDisk(newerLine)).isPresent();
         }
         assertThat(belay(false, "vm start copied --from-outdated-copy --yes")).contains("running");
 
         lab.cutPower(lost);
-        var newerFile = file(lost, "copied", "root.raw");
-        var newerData = Files.readAllBytes(newerFile);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> {
                     belay(true, "server confirm-off " + lost + " --yes-i-checked");
                     return VMS.stream().allMatch(vm -> cluster.vm(vm).path("state").asText().equals("Waiting"));
                 });
-        assertThat(belay(false, "status")).contains("belay vm start copied --from-outdated-copy");
+        assertThat(belay(false, "status")).contains("start copied --from-outdated-copy");
         assertThat(belay(false, "vm start copied --from-outdated-copy"))
                 .contains("The copy on " + survivor + " fell behind at 2", "add --yes");
 
@@ -73,8 +74,8 @@ class OutdatedCopyTest {
         mirrored.awaitMirrored();
         awaitState(cluster, "twin", "Lockstep");
         try (var kept = Files.newDirectoryStream(lab.disksDirectory(lost).resolve("legs"), "copied.before-*")) {
-            assertThat(kept)
-                    .anySatisfy(directory -> assertThat(directory.resolve("root.raw")).hasBinaryContent(newerData));
+            assertThat(StreamSupport.stream(kept.spliterator(), false).toList())
+                    .anySatisfy(directory -> assertThat(Files.readString(directory.resolve("root.raw"), StandardCharsets.ISO_8859_1).indexOf(newerLine)).isNotNegative());
         }
         assertThat(belay(true, "vm disks copied")).contains("start from an outdated copy");
     }

@@ -156,7 +156,7 @@ record OutdatedCopySurvey(
                 problem.map(reason ->
                                 ReplyAwaiter.asSentence(
                                         "The copy on %s cannot be used: %s".formatted(server, reason)))
-                        .orElseGet(() -> describeLoss(server, since)));
+                        .orElseGet(() -> describeLoss(server, since) + repairHints()));
     }
 
     /** A disk that was detached at the last sync may have a file, but of unknown contents. */
@@ -171,6 +171,21 @@ record OutdatedCopySurvey(
                 : Optional.of(
                         "it lacks these disks: %s. To start without them, first stop the VM and detach them"
                                 .formatted(String.join(", ", missing)));
+    }
+
+    /** Names the responding servers whose up-to-date disks might still be repaired. */
+    private String repairHints() {
+        return state.vm().upToDateServers().stream()
+                .filter(statuses::containsKey)
+                .flatMap(server ->
+                        statusOn(server)
+                                .problem()
+                                .or(() -> missingDiskProblem(server, Optional.empty()))
+                                .map(problem ->
+                                        " Server %s is up and should have the up-to-date copy, but %s. Check its storage and mounts first: a repair may lose nothing."
+                                                .formatted(server, problem))
+                                .stream())
+                .collect(joining());
     }
 
     private String describeLoss(ServerName server, Optional<Instant> since) {

@@ -3,6 +3,7 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.decision.vm.state.DiskChange;
 import org.junit.jupiter.api.BeforeEach;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.Decision;
@@ -139,6 +140,7 @@ class OutdatedCopySurveyTest {
         reportFiles(ALPHA, "root");
         assertThat(survey().toView().refusal().orElseThrow()).contains("start the VM normally");
         statuses.put(ALPHA.server(), DiskCopyStatus.MISSING);
+        assertThat(survey().toView().copies().getFirst().explanation()).contains("alpha is up", "missing");
         assertThat(survey().toView().refusal()).isEmpty();
     }
 
@@ -151,6 +153,11 @@ class OutdatedCopySurveyTest {
         assertThat(survey().toView().refusal().orElseThrow()).contains("lacks these disks: data");
         apply(new VmEvent.SpecChanged(AT, SPEC));
         assertThat(survey().toView().refusal()).isEmpty();
+
+        apply(new VmEvent.OutdatedCopyChosen(AT, CHARLIE.server(), CHARLIE.epoch()));
+        var reattached = SPEC.withDisks(List.of(disk("root"), disk("data")));
+        assertThat(DiskChange.rejectionReason(((Present) state).vm(), reattached).orElseThrow())
+                .contains("given up");
     }
 
     @Test

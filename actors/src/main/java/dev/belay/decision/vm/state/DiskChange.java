@@ -204,7 +204,11 @@ public final class DiskChange {
             newDiskNames.add(disk.name());
             return;
         }
-        if (commonServers.isEmpty()) {
+        if (detachedDisk.get().upToDateServers().isEmpty()) {
+            reject(
+                    "The data of disk '%s' was given up when the VM started from an outdated copy. Give the new disk a different name"
+                            .formatted(disk.name()));
+        } else if (commonServers.isEmpty()) {
             reject(
                     "Disk '%s' was removed when its up-to-date copy was on %s, but the other disks are now on %s. Give the new disk a different name"
                             .formatted(

@@ -32,11 +32,13 @@ final class OutdatedCopyChoice {
         for (var disks : DiskChange.orphanedDisksAfterDeletion(vm)) {
             if (!disks.detached() || !before.ownsDisksOfEpoch(disks.lastEpoch())) {
                 orphans.add(without(disks, kept));
-            } else if (disks.upToDateServers().contains(server)) {
-                // The chosen copy includes this detached disk, so it can still be reattached.
+            } else {
+                // A detached disk can be reattached only if the chosen copy has its latest data.
+                Set<ServerName> servers =
+                        disks.upToDateServers().contains(server) ? Set.of(server) : Set.of();
                 orphans.add(
                         new OrphanedDisks(
-                                disks.disks(), Set.of(server), history.ownedEpochs(epoch), true));
+                                disks.disks(), servers, history.ownedEpochs(epoch), true));
             }
         }
         return vm.withEpoch(epoch)
