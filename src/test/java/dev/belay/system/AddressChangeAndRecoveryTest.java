@@ -69,7 +69,7 @@ class AddressChangeAndRecoveryTest {
         }
         for (var node : lab.nodes()) {
             lab.start(node);
-            await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.lastLogLines(node, 20).toString().contains("belay cluster set-address"));
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.lastLogLines(node, 200).toString().contains("belay cluster set-address"));
             lab.killProcesses(node);
             commands.run(node, 0, arguments.toString());
         }

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.tunnel.TunnelAddressCheck;
 import java.io.IOException;
 import org.slf4j.LoggerFactory;
 import java.nio.file.Path;
@@ -61,6 +62,9 @@ public final class LocalTunnel {
         // An operator may have changed addresses in the node list while this node was stopped.
         updatePeers(settings, peers -> peers.stream().map(peer -> HostAddress.ipv4Of(settings.nodeDirectory(), peer.name()).map(peer::withAddress).orElse(peer)).toList());
         tunnel.start();
+        if (HostAddress.isIpv4(settings.self().address())) {
+            TunnelAddressCheck.run(LocalTunnel::runCommand, settings.self().address());
+        }
         new PeriodicTask("tunnel", "maintain the tunnel", tunnel::poll).start();
         return tunnel;
     }
