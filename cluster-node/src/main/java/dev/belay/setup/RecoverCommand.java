@@ -40,6 +40,8 @@ import picocli.CommandLine.Option;
     "Continue with this server alone, after most voting nodes are lost for good.",
     "Run it as root on the surviving server, with its node stopped. It keeps VMs, accounts and schedules, and leaves all VMs stopped. It first shows what may be lost."})
 public final class RecoverCommand implements Callable<Integer> {
+    static final String STOP_WARNING = "Running guests on this server will be shut down. Paused ones will be powered off, and lose unsaved work.";
+
     @Spec private CommandSpec spec;
     @Mixin private final OfflineOptions options = new OfflineOptions();
 
@@ -84,6 +86,9 @@ public final class RecoverCommand implements Callable<Integer> {
         var lostNames = String.join(", ", lostNodes.stream().map(lost -> lost.name().value()).toList());
         state.recover(node.lastIncarnation(), self.address(), lostNodes, Instant.now());
         printConsequences(settings, state, lostNames, node.activeVms());
+        if (RaftLogCopy.isKnownToLackEntries(node.journalSettings())) {
+            options.print("DATA LOSS: this server's cluster log was restored from an older copy, or is only partly synced. The list above is unreliable, and all disks here may be outdated. Prefer another survivor, or backups.");
+        }
         options.confirm("Are these nodes off, and will you wipe them before they reconnect: %s?".formatted(lostNames));
 
         // A node may return while the operator decides, or while the guests shut down.
@@ -126,7 +131,7 @@ public final class RecoverCommand implements Callable<Integer> {
                 """.formatted(self, lostNames, state.lastChange().truncatedTo(ChronoUnit.SECONDS)));
         state.vms().forEach(vm -> options.print("  %s: %s".formatted(vm.spec().name(), describeDisks(vm, self))));
         if (!activeVms.isEmpty()) {
-            options.print("Running guests on this server will be shut down. Paused ones will be powered off, and lose unsaved work.");
+            options.print(STOP_WARNING);
         }
         if (settings.savedMembers().isEmpty()) {
             options.print("The static node list (cluster.nodes) will be ignored. New nodes use belay join.");

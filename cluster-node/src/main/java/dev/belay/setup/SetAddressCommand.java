@@ -101,13 +101,21 @@ public final class SetAddressCommand implements Callable<Integer> {
             throw new SetupException("%s is not assigned to this machine. Assign it first, or specify the right one: %s=<address>".formatted(ownAddress, saved.self()));
         }
         try (var node = StoppedNode.lock(settings)) {
-            if (!ownAddress.equals(settings.self().address()) && !node.activeVms().isEmpty()) {
-                throw new SetupException("VMs on this server still use its old address: %s. Evacuate the server or stop them first. If the node can no longer start, reboot the machine".formatted(String.join(", ", node.activeVms().stream().map(VmName::value).toList())));
-            }
+            // VM processes listen on the address with which they were started.
+            boolean mustStopVms = !ownAddress.equals(settings.self().address()) && !node.activeVms().isEmpty();
             updated.nodes().stream().filter(member -> !saved.nodes().contains(member))
                     .forEach(member -> options.print("%s: %s -> %s".formatted(member.name(), saved.addressOf(member.name()).orElseThrow(), member.address())));
-            options.print("No data is lost. Until all nodes have the same addresses, VMs may pause or fail over.");
+            options.print("Until all nodes have the same addresses, VMs may pause or fail over. All nodes need this release of Belay, and cannot be rolled back afterward.");
+            if (mustStopVms) {
+                options.print(RecoverCommand.STOP_WARNING);
+            }
             options.confirm("Change these addresses?");
+            if (mustStopVms) {
+                options.print("Stopping the VMs on this server …");
+                node.stopVms();
+            }
+            // Earlier releases would restore the addresses from the cluster log.
+            node.requireThisRelease();
             updated.writeWithBackup(settings.dataDir());
         }
         options.print("Saved. Run the same command on every other node.");

@@ -57,6 +57,12 @@ public final class RaftLogCopy implements AutoCloseable {
         return new VoterDirectory(settings).hasLog();
     }
 
+    /** Returns whether the voter has detected a rollback, or has not finished a resync. */
+    public static boolean isKnownToLackEntries(JournalSettings settings) {
+        var directory = new VoterDirectory(settings);
+        return directory.wasRolledBack() || directory.isResyncing();
+    }
+
     /** Rebuilds the state from the snapshot and the log, because a crash can damage the store. */
     public static RaftLogCopy read(JournalSettings settings) throws IOException {
         var source = new VoterDirectory(settings);
