@@ -73,7 +73,7 @@ public final class BackupHistory {
                 scheduledBackups.remove(vm);
                 vmsBeforeRevert.remove(vm);
             }
-            case BackupPlanEvent.BackupTried(_, var vm, var attempt) ->
+            case BackupPlanEvent.BackupAttempted(_, var vm, var attempt) ->
                     attempt.directory()
                             .ifPresent(directory -> recordScheduledBackup(vm, directory));
             case BackupPlanEvent.BackupStored(_, _, var backup) ->

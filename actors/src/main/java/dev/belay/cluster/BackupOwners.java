@@ -98,7 +98,7 @@ public final class BackupOwners {
         switch (event) {
             case BackupPlanEvent.BackupPlanChanged(_, var name, _) ->
                     latestVm(name).ifPresent(vm -> scheduledVms.put(name, vm));
-            case BackupPlanEvent.BackupTried(_, var name, var attempt) ->
+            case BackupPlanEvent.BackupAttempted(_, var name, var attempt) ->
                     latestVm(name)
                             .filter(_ -> attempt.directory().isPresent())
                             .ifPresent(vm -> scheduledVms.put(name, vm));

@@ -1,11 +1,24 @@
 package dev.belay.model;
 
+import java.util.function.LongConsumer;
+import java.util.function.Consumer;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.List;
 import java.util.Locale;
 
 /** The progress of a job, in bytes. */
 public record ByteProgress(long doneBytes, long totalBytes) {
     private static final List<String> UNITS = List.of("KiB", "MiB", "GiB", "TiB");
+
+    /**
+     * Returns a listener that adds up block lengths and reports the running total after each block.
+     */
+    public static LongConsumer accumulator(
+            long totalBytes, Consumer<ByteProgress> onProgress) {
+        var bytesRead = new AtomicLong();
+        return blockLength ->
+                onProgress.accept(new ByteProgress(bytesRead.addAndGet(blockLength), totalBytes));
+    }
 
     public int percent() {
         return totalBytes <= 0 ? 0 : Math.clamp(100 * doneBytes / totalBytes, 0, 100);

@@ -47,7 +47,7 @@ class BackupHistoryTest {
                         8,
                         "backups",
                         1,
-                        new BackupPlanEvent.BackupTried(
+                        new BackupPlanEvent.BackupAttempted(
                                 CREATED_AT,
                                 Samples.SPEC.name(),
                                 new BackupAttempt(

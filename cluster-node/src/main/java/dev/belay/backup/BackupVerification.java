@@ -66,7 +66,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 checksumsByFile.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
             }
             var bytesReadListener =
-                    Checksum.cumulativeProgress(
+                    ByteProgress.accumulator(
                             checksumsByFile.values().stream().mapToLong(Checksum::bytes).sum(),
                             progress);
             checksumsByFile.forEach((file, checksum) ->
@@ -165,7 +165,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                                 Stream.ofNullable(checksums(chainMember).get(imageName)))
                         .mapToLong(Checksum::bytes)
                         .sum();
-        var bytesReadListener = Checksum.cumulativeProgress(totalBytes, progress);
+        var bytesReadListener = ByteProgress.accumulator(totalBytes, progress);
         return findMismatch(backup, imageName, bytesReadListener)
                 .or(() ->
                         BackupChain.ancestors(backup).stream()

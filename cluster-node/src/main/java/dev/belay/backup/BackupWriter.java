@@ -230,7 +230,7 @@ public final class BackupWriter {
                         .map(unfinishedBackup.path()::resolve)
                         .toList();
         var progressListener =
-                Checksum.cumulativeProgress(
+                ByteProgress.accumulator(
                         files.stream().mapToLong(file -> file.toFile().length()).sum(), progress);
         var checksums = new HashMap<String, Checksum>();
         for (var file : files) {

@@ -33,14 +33,4 @@ public record Checksum(long bytes, String sha256) {
             return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
         }
     }
-
-    /**
-     * Returns a listener that adds up block lengths and reports the running total after each block.
-     */
-    public static LongConsumer cumulativeProgress(
-            long totalBytes, Consumer<ByteProgress> onProgress) {
-        var bytesRead = new AtomicLong();
-        return blockLength ->
-                onProgress.accept(new ByteProgress(bytesRead.addAndGet(blockLength), totalBytes));
-    }
 }

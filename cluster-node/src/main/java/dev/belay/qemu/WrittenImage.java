@@ -62,7 +62,7 @@ record WrittenImage(long bytes, String sha256) {
     static WrittenImage flushAndChecksum(Path file, Consumer<ByteProgress> progress)
             throws IOException {
         DurableFile.force(file);
-        var checksum = Checksum.of(file, Checksum.cumulativeProgress(Files.size(file), progress));
+        var checksum = Checksum.of(file, ByteProgress.accumulator(Files.size(file), progress));
         return new WrittenImage(checksum.bytes(), checksum.sha256());
     }
 }

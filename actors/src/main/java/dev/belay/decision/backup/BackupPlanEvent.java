@@ -22,7 +22,8 @@ public sealed interface BackupPlanEvent extends JournalEvent {
             implements BackupPlanEvent {}
 
     /** A scheduled backup completed or failed. */
-    record BackupTried(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt)
+    @WireName("BackupTried")
+    record BackupAttempted(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt)
             implements BackupPlanEvent {}
 
     /** A backup is complete, whether scheduled or manual. */

@@ -7,7 +7,7 @@ import static dev.belay.decision.Decision.unsupported;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.backup.BackupPlanEvent.BackupPlanChanged;
-import dev.belay.decision.backup.BackupPlanEvent.BackupTried;
+import dev.belay.decision.backup.BackupPlanEvent.BackupAttempted;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
 import java.time.Instant;
@@ -61,7 +61,7 @@ public final class BackupPlanStateMachine {
                             : new Ignored<>("the schedule has changed");
             case RecordAttempt command ->
                     command.isNotYetRecordedIn(state)
-                            ? accepted(new BackupTried(at, command.vm(), command.attempt()))
+                            ? accepted(new BackupAttempted(at, command.vm(), command.attempt()))
                             : new Ignored<>("already recorded, or the schedule was removed");
         };
     }
@@ -76,7 +76,7 @@ public final class BackupPlanStateMachine {
                     BackupPlanEvent.SnapshotEvent _,
                     BackupPlanEvent.BackupRemoved _ ->
                     state;
-            case BackupTried(_, var vm, var attempt) ->
+            case BackupAttempted(_, var vm, var attempt) ->
                     state.withPlan(vm, state.find(vm).map(plan -> plan.withAttempt(attempt)));
         };
     }

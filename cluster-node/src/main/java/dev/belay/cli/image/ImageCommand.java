@@ -1,5 +1,6 @@
 package dev.belay.cli.image;
 
+import dev.belay.model.ByteProgress;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.backup.Checksum;
@@ -119,7 +120,7 @@ public final class ImageCommand extends ApiCommand {
         }
         var reportedPercent = new AtomicInteger();
         var onBytesSent =
-                Checksum.cumulativeProgress(
+                ByteProgress.accumulator(
                         length,
                         progress -> {
                             if (progress.percent()

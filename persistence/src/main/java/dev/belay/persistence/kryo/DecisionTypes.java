@@ -180,7 +180,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(
                 483, "cluster.BackupsPlanned/1", BackupPlanEvent.BackupPlanChanged.class, since(2));
         registry.persisted(
-                484, "cluster.BackupTried/1", BackupPlanEvent.BackupTried.class, since(2));
+                484, "cluster.BackupTried/1", BackupPlanEvent.BackupAttempted.class, since(2));
         registry.persisted(485, "cluster.state.BackupPlans/1", BackupPlans.class, since(2));
         registry.nested(486, BackupPlanInput.PlanBackups.class, since(2));
         registry.nested(487, BackupPlanInput.RecordAttempt.class, since(2));

@@ -557,7 +557,7 @@ class StoredTypesTest {
                                         "nfs4 nas:/backup",
                                         List.of("web-20261031-120000"))),
                         "cluster.BackupTried/1",
-                        new BackupPlanEvent.BackupTried(TIMESTAMP, vm, successfulAttempt),
+                        new BackupPlanEvent.BackupAttempted(TIMESTAMP, vm, successfulAttempt),
                         "cluster.state.BackupPlans/1",
                         new BackupPlans(
                                 List.of(
