@@ -14,7 +14,7 @@ final class EnabledPairSteps {
     private EnabledPairSteps() {}
 
     /**
-     * Returns the steps that are not faults. The guest acknowledges a {@code WRITE} step if the
+     * Returns the steps that are not faults. The guest confirms a {@code WRITE} to its client if the
      * step's third argument is 1.
      */
     static List<Step> normalSteps(World world) {

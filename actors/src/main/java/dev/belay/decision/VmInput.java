@@ -192,7 +192,7 @@ public sealed interface VmInput {
     sealed interface PairNotification extends VmInput {}
 
     /**
-     * The guest keeps waiting for writes or checkpoints, although its local disk is fast. This is
+     * Mirrored writes or checkpoints repeatedly delay the guest, although its local disk is fast. This is
      * reported for as long as it lasts.
      */
     record GuestDelayed(ReplicaId primary, ReplicaId peer) implements PairNotification {}

@@ -20,7 +20,7 @@ public sealed interface ReplicaEvent {
      */
     record PoweredOff(ReplicaId replicaId) implements ReplicaEvent {}
 
-    /** A primary's guest keeps waiting for its writes or for checkpoints. */
+    /** Writes or checkpoints to {@code peer} repeatedly delay the primary's guest. */
     record GuestDelayed(ReplicaId replicaId, ReplicaId peer) implements ReplicaEvent {}
 
     /** A disk failed, and QEMU paused the guest instead of passing the error to it. */

@@ -90,7 +90,7 @@ final class LocalImageStore implements ImageJobs {
      * Maps each image's reference (its file name) to the reason why the image is missing from this
      * server. An empty string means that the image is present.
      */
-    private final Map<String, String> missingReasons = new ConcurrentHashMap<>();
+    private final Map<String, String> statusByImage = new ConcurrentHashMap<>();
 
     LocalImageStore(QemuSettings settings, BulkQueue bulkQueue) {
         this(settings, bulkQueue, directory -> directory.toFile().getUsableSpace());
@@ -113,7 +113,7 @@ final class LocalImageStore implements ImageJobs {
 
     @Override
     public Map<String, String> problems() {
-        return Map.copyOf(missingReasons);
+        return Map.copyOf(statusByImage);
     }
 
     // --- Import ---
@@ -185,7 +185,7 @@ final class LocalImageStore implements ImageJobs {
                             doneBytes -> {
                                 var progress = new ByteProgress(doneBytes, image.bytes());
                                 recheckFreeSpace(progress);
-                                missingReasons.put(
+                                statusByImage.put(
                                         image.reference(),
                                         "%d%% transferred (%s)"
                                                 .formatted(progress.percent(), progress.text()));
@@ -198,7 +198,7 @@ final class LocalImageStore implements ImageJobs {
             commit(partialFile, image);
             log.info("Image {} is now available on this server", image.name());
         } catch (IOException | RuntimeException e) {
-            missingReasons.put(image.reference(), String.valueOf(e.getMessage()));
+            statusByImage.put(image.reference(), String.valueOf(e.getMessage()));
             throw e;
         } finally {
             discardPartialFile(partialFile);
@@ -248,7 +248,7 @@ final class LocalImageStore implements ImageJobs {
         Files.move(partialFile, paths.file(image), StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.root());
         Files.deleteIfExists(Path.of(paths.file(image) + DAMAGED_SUFFIX));
-        missingReasons.put(image.reference(), "");
+        statusByImage.put(image.reference(), "");
     }
 
     void discardPartialFile(Path partialFile) throws IOException {
@@ -259,7 +259,7 @@ final class LocalImageStore implements ImageJobs {
     /** Deletes an image that the cluster has rejected. */
     void delete(ClusterImage image) throws IOException {
         Files.deleteIfExists(paths.file(image));
-        missingReasons.remove(image.reference());
+        statusByImage.remove(image.reference());
     }
 
     /**
@@ -274,7 +274,7 @@ final class LocalImageStore implements ImageJobs {
         var archiveDirectory = paths.root().resolve(PREVIOUS_CLUSTER_DIRECTORY);
         for (var file : listFiles()) {
             var name = file.getFileName().toString();
-            if (ClusterImage.isReference(name) && !missingReasons.containsKey(name)) {
+            if (ClusterImage.isReference(name) && !statusByImage.containsKey(name)) {
                 Files.createDirectories(archiveDirectory);
                 Files.move(file, archiveDirectory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
                 log.info(
@@ -322,16 +322,16 @@ final class LocalImageStore implements ImageJobs {
         for (var image : images) {
             imagesByReference.put(image.reference(), image);
             if (verifySizeOrQuarantine(image)) {
-                missingReasons.put(image.reference(), "");
+                statusByImage.put(image.reference(), "");
             } else {
                 missing.add(image);
-                missingReasons.merge(
+                statusByImage.merge(
                         image.reference(),
                         "not transferred yet",
                         (previous, next) -> previous.isEmpty() ? next : previous);
             }
         }
-        missingReasons.keySet().retainAll(imagesByReference.keySet());
+        statusByImage.keySet().retainAll(imagesByReference.keySet());
         if (Files.isDirectory(paths.root())) {
             removeUnused(imagesByReference.keySet(), imagesUsedByVms);
         }

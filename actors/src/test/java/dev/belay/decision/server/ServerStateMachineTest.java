@@ -46,8 +46,7 @@ public class ServerStateMachineTest {
             new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
 
     /**
-     * This wait has no suspicion ID, because the server is already being fenced rather than merely
-     * suspected.
+     * The wait for the lease of a server that is already being fenced.
      */
     static final ServerAction AWAIT_LEASE_EXPIRY =
             new ServerAction.AwaitLeaseExpiry(

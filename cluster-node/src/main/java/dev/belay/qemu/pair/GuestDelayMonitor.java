@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Reports that a primary's guest keeps waiting for its writes or for checkpoints. The guest may just
+ * Reports that mirrored writes or checkpoints repeatedly delay a primary's guest. The guest may just
  * be busy, so this alone never ends the pair (safety rule 37).
  */
 final class GuestDelayMonitor {
