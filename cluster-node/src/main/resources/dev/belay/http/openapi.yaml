@@ -2269,11 +2269,11 @@ components:
         maintenance: {allOf: [{$ref: '#/components/schemas/Maintenance'}]}
         explanation: {type: string}
         clockAheadSeconds: {type: integer, format: int64, nullable: true, description: 'Clock offset from the responding node, negative if behind. Null if the offset is under 2 s or the node is unreachable'}
-        health: {type: string, nullable: true, enum: [DEGRADED, FAILED, null], description: 'Health of the worst component, or null if none is known to be unhealthy'}
+        health: {type: string, nullable: true, enum: [DEGRADED, FAILED, null], description: 'Health of the worst component except links to other servers, or null if none is known to be unhealthy'}
         components: {type: array, items: {$ref: '#/components/schemas/Component'}, description: 'Component health, as last reported'}
         openToAll: {type: boolean, nullable: true, description: Whether the node's API accepts remote requests without a token. Null if not yet reported}
         cutOffFrom: {type: array, items: {type: string}, description: 'Nodes that cannot communicate with this one in at least one direction, although other nodes can reach both'}
-        needed: {type: boolean, description: Whether losing this node would cost the cluster its quorum and pause all VMs}
+        needed: {type: boolean, description: Whether losing this node would cost the cluster its quorum}
     Component:
       type: object
       description: A part of a server that can fail independently
