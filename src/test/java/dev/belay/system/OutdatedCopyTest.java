@@ -75,7 +75,7 @@ class OutdatedCopyTest {
         awaitState(cluster, "twin", "Lockstep");
         try (var kept = Files.newDirectoryStream(lab.disksDirectory(lost).resolve("legs"), "copied.before-*")) {
             assertThat(StreamSupport.stream(kept.spliterator(), false).toList())
-                    .anySatisfy(directory -> assertThat(Files.readString(directory.resolve("root.raw"), StandardCharsets.ISO_8859_1).indexOf(newerLine)).isNotNegative());
+                    .anySatisfy(directory -> assertThat(Files.readString(directory.resolve("data.raw"), StandardCharsets.ISO_8859_1).indexOf(newerLine)).isNotNegative());
         }
         assertThat(belay(true, "vm disks copied")).contains("start from an outdated copy");
     }
@@ -94,7 +94,6 @@ class OutdatedCopyTest {
         var command = "../../belay " + arguments + " --lab " + LAB.lab().name();
         var process = Script.processBuilder(command.split(" ", -1)).start();
         var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        System.out.println(output);
         if ((process.waitFor() == 0) != succeeds) {
             throw new IOException(command + ": " + output);
         }
