@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = {
             "Run this machine's node (server or witness) in the foreground.",
-            "SIGTERM stops the node. Its VMs keep running, and the node reattaches to them if it restarts before the lease expires.",
+            "SIGTERM stops the node. Its VMs may pause until the node restarts and reattaches to them, or until they fail over.",
             "Exit codes: 1 failed to start, 78 invalid configuration (fix it first), 3 cluster log failure or out of memory (restart the node),",
             "4 the data directory is empty but this node has voted before (see 'belay server readmit'),",
             "5 evicted from the cluster or lost quorum (restart the node)."

@@ -36,7 +36,7 @@ function orders({ name, role, state, needed, maintenance }) {
     : isLost({ state }) ? nothing
     : button('Enter maintenance mode', {
       title: `Put ${name} in maintenance mode?`, path: `${path}/maintenance`,
-      text: `Its VMs will be live-migrated to other servers. VMs that cannot migrate will keep running here.${needed ? ` Do not power off ${name} yet. The cluster would lose quorum and pause all VMs.` : ''}`,
+      text: `Its VMs will be live-migrated to other servers. VMs that cannot migrate will keep running here.${needed ? ` Do not power off ${name} yet. The cluster would lose quorum and pause VMs.` : ''}`,
     })}
   ${state === 'quarantined' ? button('Release from quarantine', { title: `Return ${name} to service?`, text: 'The server was quarantined after failing several times within an hour.', path: `${path}/release` }) : nothing}`;
 }

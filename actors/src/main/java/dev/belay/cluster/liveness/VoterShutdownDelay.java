@@ -63,7 +63,7 @@ public record VoterShutdownDelay(
             if (reason != loggedReason) {
                 LOG.warn(
                         reason == DelayReason.GUESTS_RUNNING
-                                ? "stopping this node will break quorum and pause all VMs; waiting briefly in case other nodes are also shutting down"
+                                ? "stopping this node will break quorum and pause VMs; waiting briefly in case other nodes are also shutting down"
                                 : "delaying shutdown: other nodes need this node's vote until their guests have powered off");
                 loggedReason = reason;
             }

@@ -49,7 +49,7 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
         return canAffordToLose(node)
                 ? Optional.empty()
                 : Optional.of(
-                        "Losing %s would break quorum and pause all VMs, because %s."
+                        "Losing %s would break quorum and pause VMs, because %s."
                                 .formatted(node, describeCause()));
     }
 

@@ -128,7 +128,7 @@ final class Concerns {
                         Urgency.NOW,
                         Optional.empty(),
                         "This node has lost quorum",
-                        "Either this node is isolated or the other nodes are down. It shows the last known state. Servers without quorum pause their VMs.",
+                        "Either this node is isolated or the other nodes are down. It shows the last known state. Servers without quorum pause the VMs that could fail over.",
                         "Check another node. If none has quorum, bring voting nodes back online until more than half are up. If their addresses have changed, use belay cluster set-address. If they are lost for good, run this on a surviving server: belay cluster recover",
                         view -> view,
                         Optional.empty()));

@@ -45,7 +45,7 @@ public final class RestartRules {
                 nodes.stream().anyMatch(node -> node.name().equals(self) && node.neededForQuorum());
         return refuseIf(
                 neededForQuorum && voters(nodes).stream().anyMatch(voter -> !voter.equals(self)),
-                "Nothing was changed: without %s, the cluster would lose quorum and pause all VMs."
+                "Nothing was changed: without %s, the cluster would lose quorum and pause VMs."
                         .formatted(self),
                 "Bring back the nodes that are down. If a node has just joined or left, wait a few seconds. See: belay server show "
                         + self);

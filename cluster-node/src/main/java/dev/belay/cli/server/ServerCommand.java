@@ -123,7 +123,7 @@ public final class ServerCommand extends ApiCommand {
                 nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
         return hasCriticalVoter && !unreachableVoters.isEmpty()
                 ? Optional.of(
-                        "QUORUM AT RISK: with %s down, losing one more voting node breaks quorum and pauses all VMs. Bring all voting nodes back before you shut down another"
+                        "QUORUM AT RISK: with %s down, losing one more voting node breaks quorum and pauses VMs. Bring all voting nodes back before you shut down another"
                                 .formatted(String.join(" and ", unreachableVoters)))
                 : Optional.empty();
     }
@@ -302,7 +302,7 @@ public final class ServerCommand extends ApiCommand {
         if (!session.isJsonOutput()) {
             if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
                 session.println(
-                        "WARNING: do not power off %s yet. The cluster would lose quorum and pause all VMs."
+                        "WARNING: do not power off %s yet. The cluster would lose quorum and pause VMs."
                                 .formatted(name));
             }
             redundancyWarnings(body.path("maintenance")).forEach(session::println);

@@ -45,7 +45,7 @@ import java.util.stream.Stream;
  * @param cutOffFrom the peers with which this node has no two-way connection, although other nodes
  *     can reach both sides
  * @param neededForQuorum whether the cluster would lose its quorum if this node failed. That would
- *     pause all VMs that are not in lockstep.
+ *     pause VMs that are not in lockstep.
  */
 public record NodeView(
         ServerName name,
@@ -227,7 +227,7 @@ public record NodeView(
                                     .orElse(
                                             "If it stays unreachable from all nodes, it will be fenced and its VMs will fail over.");
             case Suspect _ ->
-                    "The server is not responding. If it reconnects before its lease expires, its VMs keep running. Otherwise it will be fenced and its VMs will fail over.";
+                    "The server is not responding. If it reconnects in time, its VMs keep running. Otherwise it will be fenced and its VMs will fail over where possible.";
             case Fencing fencing ->
                     "The server is down and its lease is no longer being renewed. Its VMs will fail over as soon as fencing is confirmed."
                             + fencing.agentFailure()

@@ -397,7 +397,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         server -> server.freeMiB() * BYTES_PER_MIB),
                 gauge(
                         "belay_journal_votes_to_spare",
-                        "Number of additional voting nodes that can fail without losing quorum, which would pause all VMs.",
+                        "Number of additional voting nodes that can fail without losing quorum, which would pause VMs.",
                         Stream.of(dataPoint(quorum.tolerableFailures()))));
     }
 
