@@ -365,9 +365,17 @@ class WalkTest {
                     new VmInput.FenceProved(
                             s.lostReplica().server(),
                             s.lostReplica().incarnation(),
-                            OnlyCopy.replica(s).isPresent() ? Samples.POWER_OFF_PROOF : LEASE_EXPIRY_PROOF);
+                            proofFor(s, s.lostReplica()));
             case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastReplicaId().epoch());
         };
+    }
+
+    /** Lease expiry would leave a VM with one disk copy waiting forever (safety rule 34). */
+    private static FencingProof proofFor(VmState state, ReplicaId replicaId) {
+        return OnlyCopy.replica(state).filter(copy -> copy.server().equals(replicaId.server())).isPresent()
+                        && VmStateMachine.vmOf(state).terminatingReplicas().isEmpty()
+                ? Samples.POWER_OFF_PROOF
+                : LEASE_EXPIRY_PROOF;
     }
 
     private static boolean isOnLiveServer(ReplicaId replicaId) {
@@ -432,7 +440,7 @@ class WalkTest {
                     new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
             case 15 ->
                     new VmInput.FenceProved(
-                            replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF);
+                            replicaId.server(), replicaId.incarnation(), proofFor(state, replicaId));
             case 16 -> new VmInput.BackOffElapsed(epoch);
             case 17 -> new VmInput.Stabilized(VmStateMachine.lastEpoch(state));
             case 18 -> new VmInput.Tick();

@@ -1,7 +1,6 @@
 package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.model.Epoch;
-import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.ReplicaId;
@@ -21,7 +20,7 @@ final class VmActions {
 
     /** Checks the replica that runs the guest, and exempts it if it has the only disk copy. */
     static VmAction checkPrimary(Vm vm, ReplicaId primary, Epoch lastEndedPeer) {
-        return OnlyCopy.isUsedBy(vm, primary)
+        return vm.hasUpToDateDisksOnlyOn(primary.server())
                 ? new VmAction.CheckRunningAsOnlyCopy(primary, vm.spec().level(), lastEndedPeer)
                 : checkRunning(vm, primary);
     }

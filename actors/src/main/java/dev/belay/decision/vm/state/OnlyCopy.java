@@ -13,11 +13,7 @@ public final class OnlyCopy {
     /** Returns the replica that may be running the guest, if only its server has the disks. */
     public static Optional<ReplicaId> replica(VmState state) {
         return state instanceof VmState.Present present
-                ? ReplicaIds.current(state).filter(replica -> isUsedBy(present.vm(), replica))
+                ? ReplicaIds.current(state).filter(replica -> present.vm().hasUpToDateDisksOnlyOn(replica.server()))
                 : Optional.empty();
-    }
-
-    public static boolean isUsedBy(Vm vm, ReplicaId replica) {
-        return vm.hasUpToDateDisksOnlyOn(replica.server());
     }
 }

@@ -99,7 +99,7 @@ public final class ReplicaIds {
      */
     public static boolean mayRunDespiteProof(Vm vm, ReplicaId replica, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE
-                && (!vm.terminatingReplicas().isEmpty() || OnlyCopy.isUsedBy(vm, replica));
+                && (!vm.terminatingReplicas().isEmpty() || vm.hasUpToDateDisksOnlyOn(replica.server()));
     }
 
     public static boolean reportsServerLoss(VmInput input, ReplicaId replicaId) {
