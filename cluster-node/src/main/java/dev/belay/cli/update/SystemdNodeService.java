@@ -1,7 +1,7 @@
 package dev.belay.cli.update;
 
 import java.util.Set;
-import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.config.RunDirectory;
 import java.util.stream.Collectors;
 import java.io.UncheckedIOException;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
@@ -79,10 +79,7 @@ final class SystemdNodeService implements NodeService {
     @Override
     public Set<String> pausableVms() {
         try {
-            return ReplicaFiles.listAll(configuredPath("belay.node.run-dir")).stream()
-                    .filter(files -> Files.exists(files.pausableMarker()))
-                    .map(files -> files.vm().value())
-                    .collect(Collectors.toSet());
+            return new RunDirectory(configuredPath("belay.node.run-dir")).pausableVms();
         } catch (ConfigException | UncheckedIOException _) {
             return Set.of();
         }
