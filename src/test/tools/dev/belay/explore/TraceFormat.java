@@ -1,5 +1,6 @@
 package dev.belay.explore;
 
+import dev.belay.model.WireNames;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
@@ -52,7 +53,7 @@ final class TraceFormat {
             case VmInput.ServerLost(var server, var incarnation, _) ->
                     name + " " + server + incarnation;
             case VmInput.FenceProved(var server, var incarnation, var proof) ->
-                    name + " " + server + incarnation + " by " + proof.kind();
+                    name + " " + server + incarnation + " by " + WireNames.of(proof.kind());
             case ServerInput.Join(_, _, var heldIncarnation, var cleanedUp, _, _) ->
                     name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
             case ServerInput.Lost lost ->
@@ -87,7 +88,7 @@ final class TraceFormat {
             case ServerState.Suspect suspect -> name + " " + suspect.server().incarnation();
             case ServerState.Fencing fencing -> name + " " + fencing.server().incarnation();
             case ServerState.Fenced(var server, var proof, _, _) ->
-                    name + " " + server.incarnation() + " by " + proof.kind();
+                    name + " " + server.incarnation() + " by " + WireNames.of(proof.kind());
             case IncarnationState.Joining(var heldIncarnation, var cleanedUp) ->
                     name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
             case IncarnationState incarnationState ->

@@ -15,4 +15,28 @@ public final class WireNames {
         var annotation = component.getAnnotation(WireName.class);
         return annotation == null ? component.getName() : annotation.value();
     }
+
+    public static String of(Enum<?> constant) {
+        try {
+            var field = constant.getDeclaringClass().getField(constant.name());
+            var annotation = field.getAnnotation(WireName.class);
+            return annotation == null ? constant.name() : annotation.value();
+        } catch (NoSuchFieldException e) {
+            throw new IllegalStateException("no field for enum constant " + constant.name(), e);
+        }
+    }
+
+    /**
+     * Returns the enum constant with the given serialized name.
+     *
+     * @throws IllegalArgumentException if there is no such constant
+     */
+    public static <E extends Enum<E>> E parse(Class<E> type, String wireName) {
+        for (var constant : type.getEnumConstants()) {
+            if (of(constant).equals(wireName)) {
+                return constant;
+            }
+        }
+        throw new IllegalArgumentException(type.getName() + " has no constant " + wireName);
+    }
 }

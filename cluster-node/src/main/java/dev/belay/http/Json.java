@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.introspect.Annotated;
 import com.fasterxml.jackson.databind.introspect.AnnotatedMethod;
-import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.membership.MembershipEvent;
@@ -52,7 +51,7 @@ public final class Json {
      * Serializes each of the listed record types as the bare value of its only component. A mix-in
      * could do the same, but would break if the component were renamed.
      */
-    private static final class ScalarRecordIntrospector extends JacksonAnnotationIntrospector {
+    private static final class ScalarRecordIntrospector extends Mappers.EnumWireNameIntrospector {
         private static final Set<Class<?>> SCALAR_TYPES =
                 Set.of(VmName.class, ServerName.class, Epoch.class, Incarnation.class);
 

@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.model.WireNames;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Locale;
 import java.util.Map;
@@ -60,7 +61,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         }
 
         String id() {
-            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+            return WireNames.of(this).toLowerCase(Locale.ROOT).replace('_', '-');
         }
     }
 

@@ -1,5 +1,7 @@
 package dev.belay.input;
 
+import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
+import com.fasterxml.jackson.databind.introspect.AnnotatedClass;
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
 import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -16,7 +18,7 @@ import java.util.stream.Stream;
 
 /**
  * Creates all JSON mappers, so that every mapper honors {@code WireName}, the annotation that sets
- * the serialized name of a record component.
+ * the serialized name of a record component or enum constant.
  */
 public final class Mappers {
     /**
@@ -28,7 +30,9 @@ public final class Mappers {
     private Mappers() {}
 
     public static JsonMapper.Builder builder() {
-        return JsonMapper.builder().propertyNamingStrategy(new WireNaming());
+        return JsonMapper.builder()
+                .propertyNamingStrategy(new WireNaming())
+                .annotationIntrospector(new EnumWireNameIntrospector());
     }
 
     /**
@@ -68,6 +72,16 @@ public final class Mappers {
                     .map(WireNames::of)
                     .findFirst()
                     .orElse(name);
+        }
+    }
+
+    /** Applies the wire names of enum constants. A custom introspector must extend this class. */
+    public static class EnumWireNameIntrospector extends JacksonAnnotationIntrospector {
+        @Override
+        public String[] findEnumValues(
+                MapperConfig<?> config, AnnotatedClass type, Enum<?>[] constants, String[] names) {
+            Arrays.setAll(names, i -> WireNames.of(constants[i]));
+            return super.findEnumValues(config, type, constants, names);
         }
     }
 }

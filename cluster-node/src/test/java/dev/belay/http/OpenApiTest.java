@@ -369,7 +369,7 @@ class OpenApiTest {
     }
 
     private static List<String> enumNames(Enum<?>[] values) {
-        return Arrays.stream(values).map(Enum::name).toList();
+        return Arrays.stream(values).map(WireNames::of).toList();
     }
 
     @Test

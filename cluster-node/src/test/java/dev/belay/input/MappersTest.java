@@ -1,5 +1,7 @@
 package dev.belay.input;
 
+import java.util.Map;
+import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
@@ -50,5 +52,23 @@ class MappersTest {
                         .build();
 
         assertThat(mapper.writeValueAsString(VALUE)).doesNotContain("1").contains("2", "3");
+    }
+
+    private enum Color {
+        @WireName("CRIMSON")
+        RED,
+        GREEN
+    }
+
+    private record Palette(Map<Color, List<Color>> colors) {}
+
+    @ParameterizedTest
+    @MethodSource("mappers")
+    void usesEnumWireNamesForValuesAndMapKeys(ObjectMapper mapper) throws IOException {
+        var palette = new Palette(Map.of(Color.RED, List.of(Color.RED, Color.GREEN)));
+        var json = "{'colors':{'CRIMSON':['CRIMSON','GREEN']}}".replace('\'', '"');
+
+        assertThat(mapper.writeValueAsString(palette)).isEqualToIgnoringWhitespace(json);
+        assertThat(mapper.readValue(json, Palette.class)).isEqualTo(palette);
     }
 }

@@ -63,7 +63,7 @@ public final class KryoNames implements KryoTypes.Registry {
     private String describeLayout(Class<?> type) {
         if (type.isEnum()) {
             return Stream.of(type.getEnumConstants())
-                    .map(constant -> ((Enum<?>) constant).name() + sinceSuffix(constant))
+                    .map(constant -> WireNames.of((Enum<?>) constant) + sinceSuffix(constant))
                     .sorted()
                     .toList()
                     .toString();

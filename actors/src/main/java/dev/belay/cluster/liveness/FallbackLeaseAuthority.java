@@ -1,5 +1,6 @@
 package dev.belay.cluster.liveness;
 
+import dev.belay.model.WireNames;
 import static dev.belay.cluster.liveness.LivenessPort.ASCII;
 import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
 
@@ -124,7 +125,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
             if (!line.startsWith(expectedPrefix)) {
                 throw new IOException(voter.name() + " replied: " + line);
             }
-            return Verdict.valueOf(line.substring(expectedPrefix.length()));
+            return WireNames.parse(Verdict.class, line.substring(expectedPrefix.length()));
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.cluster.liveness;
 
+import dev.belay.model.WireNames;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.belay.cluster.DisarmCountdown;
@@ -363,7 +364,7 @@ public final class LivenessPort implements AutoCloseable {
                                     new Incarnation(Long.parseLong(tokens[4])))
                             .toCompletableFuture()
                             .get(QUORUM_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-            return "%s lease %s %s".formatted(PROTOCOL, tokens[2], verdict);
+            return "%s lease %s %s".formatted(PROTOCOL, tokens[2], WireNames.of(verdict));
         } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
             return PROTOCOL + " refused no quorum, or invalid server name or incarnation";
         } catch (InterruptedException e) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.status;
 
+import dev.belay.model.WireNames;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
@@ -89,7 +90,7 @@ public final class ClusterObserver {
         return new ObservedNode(
                 node.name(),
                 node.role().equals("server"),
-                Status.valueOf(node.state().toUpperCase(Locale.ROOT).replace('-', '_')),
+                WireNames.parse(Status.class, node.state().toUpperCase(Locale.ROOT).replace('-', '_')),
                 node.server().orElse(new ServerState.Unknown()),
                 NodeView.describeState(node, disarmPeriod),
                 node.cutOffFrom(),

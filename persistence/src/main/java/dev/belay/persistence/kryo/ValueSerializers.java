@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.WireNames;
 import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.KryoException;
 import com.esotericsoftware.kryo.Serializer;
@@ -88,24 +89,29 @@ final class ValueSerializers {
     }
 
     /**
-     * Writes enum constants by name. Stored values remain readable when constants are added or
-     * reordered, but not when a constant is renamed.
+     * Writes enum constants by wire name. Stored values remain readable when constants are added or
+     * reordered, but not when a wire name changes.
      */
     static final class EnumSerializer extends Serializer<Object> {
         private final Map<String, Object> constants = new HashMap<>();
+        private final Map<Object, String> wireNames = new HashMap<>();
         private final String enumName;
 
         EnumSerializer(Class<?> type) {
             super(false, true);
             enumName = type.getName();
             for (var constant : type.getEnumConstants()) {
-                constants.put(((Enum<?>) constant).name(), constant);
+                var name = WireNames.of((Enum<?>) constant);
+                if (constants.put(name, constant) != null) {
+                    throw new IllegalArgumentException(enumName + " has duplicate wire names");
+                }
+                wireNames.put(constant, name);
             }
         }
 
         @Override
         public void write(Kryo kryo, Output out, Object constant) {
-            kryo.writeObject(out, ((Enum<?>) constant).name());
+            kryo.writeObject(out, wireNames.get(constant));
         }
 
         @Override

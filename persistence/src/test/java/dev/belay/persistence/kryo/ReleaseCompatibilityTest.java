@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.WireNames;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
@@ -304,7 +305,7 @@ class ReleaseCompatibilityTest {
                     received instanceof Collection<?> receivedItems
                             && items.size() == receivedItems.size()
                             && items.stream().allMatch(item -> hasMatch(item, receivedItems));
-            case Enum<?> constant -> constant.name().equals(((Enum<?>) received).name());
+            case Enum<?> constant -> WireNames.of(constant).equals(WireNames.of((Enum<?>) received));
             case ActorRef<?> _ -> true;
             default -> Objects.deepEquals(sent, received);
         };

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.WireNames;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -307,7 +308,7 @@ class StoredTypesTest {
                                         .map(constant ->
                                                 entry.getKey()
                                                         + " "
-                                                        + ((Enum<?>) constant).name()));
+                                                        + WireNames.of((Enum<?>) constant)));
         assertThat(constants)
                 .as("add new enum constants to constants.txt, but never remove any")
                 .containsExactlyInAnyOrderElementsOf(
