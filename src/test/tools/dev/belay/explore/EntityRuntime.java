@@ -105,7 +105,7 @@ final class EntityRuntime {
                 ? new VmInput.FenceProved(
                         server,
                         incarnation,
-                        new FencingProof(FencingProof.Kind.CLEANED, proof.detail(), proof.at()))
+                        new FencingProof(FencingProof.Kind.VMS_TERMINATED, proof.detail(), proof.at()))
                 : input;
     }
 
@@ -337,7 +337,7 @@ final class EntityRuntime {
         int unreachableTicks = world.clocks[entity.node] - world.unreachableSince[server];
         if (connectionRefused
                 || (config.hasFenceAgents() && unreachableTicks >= FENCE_AGENT_DELAY_TICKS)) {
-            return ServerInput.FencingMode.AT_ONCE;
+            return ServerInput.FencingMode.IMMEDIATE;
         }
         return config.hasPairs()
                 ? ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY

@@ -48,7 +48,7 @@ record OutdatedCopyModel(World world, EntityRuntime runtime) {
 
     private void forgeProofIfRuleDisabled(EntityInstance entity, VmState state) {
         if (!world.config.isEnabled(Rule.PROOF_BEFORE_OUTDATED_COPY)) {
-            var proof = new FencingProof(FencingProof.Kind.CLEANED, "assumed", world.wallTime());
+            var proof = new FencingProof(FencingProof.Kind.VMS_TERMINATED, "assumed", world.wallTime());
             ReplicaIds.current(state)
                     .map(id -> new VmInput.FenceProved(id.server(), id.incarnation(), proof))
                     .ifPresent(input -> runtime.deliver(entity, input, EntityRuntime.AppendOutcome.COMMITTED));

@@ -271,7 +271,7 @@ final class ServerModel {
                 savedBootCount = bootCount;
                 savedLeaseTicks = leaseTicks;
             }
-            case IncarnationCommand.HoldLease(var incarnation) -> {
+            case IncarnationCommand.SetLeaseRenewal(var incarnation) -> {
                 if (!leasedIncarnation.equals(incarnation)) {
                     leasedIncarnation = incarnation;
                     leaseExpiry = 0;

@@ -45,8 +45,8 @@ public interface ClusterReader {
     List<Concern> localNotices();
 
     /**
-     * Returns whether this node is receiving updates from the journal (the replicated event log).
-     * If it is not, all of its state may be stale.
+     * Returns whether this node has replayed the journal (the replicated event log) since startup,
+     * and is still receiving updates. If not, all of its state may be stale.
      */
     boolean isCaughtUp();
 

@@ -41,7 +41,6 @@ public final class ReconnectingServers extends Setup {
     private final Map<String, ProbeState> byAddress = new HashMap<>();
 
     /**
-     * Records a probe's result, which is {@code SILENT} if there was no response.
      *
      * @param runId identifies the responding process, if any
      * @param now monotonic time
@@ -54,7 +53,7 @@ public final class ReconnectingServers extends Setup {
                             .filter(previous -> previous.runId().equals(runId.get()))
                             .flatMap(previous -> previous.reconnectTimeAfterReply(now));
             byAddress.put(address, new ProbeState(runId.get(), false, reconnectedAt));
-        } else if (result == ConnectResult.SILENT) {
+        } else if (result == ConnectResult.NO_RESPONSE) {
             byAddress.computeIfPresent(
                     address,
                     (_, previous) ->

@@ -1,5 +1,6 @@
 package dev.belay.decision;
 
+import dev.belay.model.WireName;
 import java.time.Instant;
 
 /**
@@ -20,11 +21,13 @@ public record FencingProof(Kind kind, String detail, Instant at) {
         /** The server has rebooted, which terminates all of its VMs. */
         REBOOTED,
         /** The server confirmed that it killed all VM processes of that incarnation. */
-        CLEANED,
+        @WireName("CLEANED")
+        VMS_TERMINATED,
         /**
          * An operator confirmed the fencing after the lease had expired. This is trusted as much as
          * a fence agent's confirmation.
          */
-        PERSON
+        @WireName("PERSON")
+        OPERATOR
     }
 }

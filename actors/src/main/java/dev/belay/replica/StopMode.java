@@ -12,7 +12,7 @@ public enum StopMode {
      * Used when the server itself is shutting down. It works like {@link #SHUTDOWN}, but waits at
      * most {@link #SERVER_SHUTDOWN_TIMEOUT}.
      */
-    LEAVE,
+    SERVER_SHUTDOWN,
     /** Kills QEMU without notifying the guest. */
     KILL;
 

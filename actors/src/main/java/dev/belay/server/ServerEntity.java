@@ -317,7 +317,7 @@ public final class ServerEntity
                                 .filter(timeout -> loss.silentFor().compareTo(timeout) >= 0)
                                 .isPresent();
         if (loss.processDead() || silentTooLong) {
-            return ServerInput.FencingMode.AT_ONCE;
+            return ServerInput.FencingMode.IMMEDIATE;
         }
         return environment.needsPowerOff(name)
                 ? ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY

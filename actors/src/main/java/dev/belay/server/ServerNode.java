@@ -324,7 +324,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                             .write(
                                     new IncarnationFile.Entry(
                                             dependencies.bootId(), incarnation, cleanedUp));
-            case IncarnationCommand.HoldLease(var incarnation) ->
+            case IncarnationCommand.SetLeaseRenewal(var incarnation) ->
                     dependencies.leaseRenewer().setIncarnation(incarnation);
             case IncarnationCommand.Join(var heldIncarnation, var cleanedUp) ->
                     dependencies
@@ -365,7 +365,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                                         .stop(
                                                 status.replicaId().vm(),
                                                 status.replicaId().epoch(),
-                                                StopMode.LEAVE)
+                                                StopMode.SERVER_SHUTDOWN)
                                         .toCompletableFuture())
                         .toArray(CompletableFuture[]::new);
         getContext().pipeToSelf(CompletableFuture.allOf(stops), (_, _) -> new GuestsShutDown());

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /**
  * A server is reconnecting if it responds to probes again after a network outage, but its cluster
  * heartbeats have not resumed. {@code probeSucceeds} takes the run ID (PID) of the responding
- * process and the time in seconds. SILENT means that a probe got no response.
+ * process and the time in seconds.
  */
 class ReconnectingServersTest {
     private static final String ALPHA_ADDRESS = "192.0.2.11";
@@ -20,7 +20,7 @@ class ReconnectingServersTest {
     @Test
     void reconnectingStateExpiresAfterGracePeriod() {
         probeSucceeds("41", 0);
-        probeFails(ConnectResult.SILENT, 1);
+        probeFails(ConnectResult.NO_RESPONSE, 1);
         assertThat(isReconnectingAtSecond(1)).isFalse();
 
         for (int second = 2; second <= 7; second++) {
@@ -43,15 +43,15 @@ class ReconnectingServersTest {
     @Test
     void flappingServerGetsNewGracePeriodOnlyAfterHeartbeat() {
         probeSucceeds("41", 0);
-        probeFails(ConnectResult.SILENT, 1);
+        probeFails(ConnectResult.NO_RESPONSE, 1);
         probeSucceeds("41", 2);
-        probeFails(ConnectResult.SILENT, 6);
+        probeFails(ConnectResult.NO_RESPONSE, 6);
         assertThat(isReconnectingAtSecond(6)).as("the server may only be slow").isTrue();
         probeSucceeds("41", 7);
         assertThat(isReconnectingAtSecond(8)).isFalse();
 
         servers.onHeartbeat(ALPHA_ADDRESS);
-        probeFails(ConnectResult.SILENT, 9);
+        probeFails(ConnectResult.NO_RESPONSE, 9);
         probeSucceeds("41", 10);
         assertThat(isReconnectingAtSecond(10)).isTrue();
 
@@ -66,7 +66,7 @@ class ReconnectingServersTest {
     @Test
     void restartedProcessIsNotReconnecting() {
         probeSucceeds("41", 0);
-        probeFails(ConnectResult.SILENT, 1);
+        probeFails(ConnectResult.NO_RESPONSE, 1);
         probeSucceeds("42", 2);
         assertThat(isReconnectingAtSecond(2)).isFalse();
     }
@@ -76,7 +76,7 @@ class ReconnectingServersTest {
     void refusedConnectionImpliesRestartEvenIfRunIdIsUnchanged() {
         probeSucceeds("1", 0);
         probeFails(ConnectResult.REFUSED, 1);
-        probeFails(ConnectResult.SILENT, 2);
+        probeFails(ConnectResult.NO_RESPONSE, 2);
         probeSucceeds("1", 3);
         assertThat(isReconnectingAtSecond(3)).isFalse();
     }
@@ -84,7 +84,7 @@ class ReconnectingServersTest {
     private void probeSucceeds(String runId, int second) {
         servers.onProbeResult(
                 ALPHA_ADDRESS,
-                ConnectResult.ANSWERED,
+                ConnectResult.RESPONDED,
                 Optional.of(runId),
                 Duration.ofSeconds(second));
     }

@@ -242,7 +242,7 @@ public final class ServerSideInvariants {
         for (var command : transition.commands()) {
             switch (command) {
                 case IncarnationCommand.Persist persist -> lastPersist = Optional.of(persist);
-                case IncarnationCommand.HoldLease(var incarnation) -> {
+                case IncarnationCommand.SetLeaseRenewal(var incarnation) -> {
                     assertThat(
                                     !incarnation.equals(Incarnation.NONE)
                                             && isCleanedUp(before, incarnation))

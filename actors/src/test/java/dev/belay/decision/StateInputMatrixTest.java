@@ -443,7 +443,7 @@ class StateInputMatrixTest {
                                 2,
                                 flag,
                                 false,
-                                ServerInput.FencingMode.AT_ONCE,
+                                ServerInput.FencingMode.IMMEDIATE,
                                 1));
                 inputs.add(
                         new ServerInput.Lost(
@@ -453,7 +453,7 @@ class StateInputMatrixTest {
                                 2,
                                 flag,
                                 false,
-                                ServerInput.FencingMode.AT_ONCE,
+                                ServerInput.FencingMode.IMMEDIATE,
                                 1));
                 inputs.add(
                         new ServerInput.Lost(

@@ -343,7 +343,7 @@ class ServerEntityTest {
                                     2,
                                     true,
                                     false,
-                                    ServerInput.FencingMode.AT_ONCE,
+                                    ServerInput.FencingMode.IMMEDIATE,
                                     1)));
             serverEntity.runCommand(
                     new ServerEntity.Join(
@@ -470,7 +470,7 @@ class ServerEntityTest {
                         2,
                         true,
                         false,
-                        ServerInput.FencingMode.AT_ONCE,
+                        ServerInput.FencingMode.IMMEDIATE,
                         1));
     }
 }

@@ -209,7 +209,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             // despite the failure, so any cleanup is left to periodic background tasks.
             if (!vmMayExist) {
                 Directories.delete(stagingDirectory);
-                lockedDomain.abandon();
+                lockedDomain.unclaimAndRemove();
             }
         }
     }

@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
  * The services that a running node provides to features. HTTP handlers get only an {@link
  * ApiContext}.
  *
- * @param isCaughtUp whether this node has read all events that were committed before the node
+ * @param isStartupReplayDone whether this node has read all events that were committed before the node
  *     started
  * @param inspector empty on a witness
  */
@@ -34,7 +34,7 @@ public record NodeContext(
         ClusterModel model,
         RaftJournal journal,
         NodeVersions versions,
-        BooleanSupplier isCaughtUp,
+        BooleanSupplier isStartupReplayDone,
         LivenessPort livenessPort,
         Optional<ServerInspector> inspector,
         StatusSources statusSources,

@@ -68,7 +68,7 @@ public final class BodyReader {
 
     private static ProblemException slowBodyException() {
         return new ProblemException(
-                Code.SLOW_BODY,
+                Code.BODY_TIMEOUT,
                 "The request body was not fully received within %d s. Nothing was changed."
                         .formatted(READ_TIMEOUT.toSeconds()),
                 "Check your connection and try again.");

@@ -33,7 +33,7 @@ public final class ExceptionMapper {
      */
     public static Problem notResponding(Throwable failure) {
         return new Problem(
-                Code.NOT_ANSWERING,
+                Code.NOT_RESPONDING,
                 "The cluster did not respond in time (%s). Nothing was changed."
                         .formatted(summarize(failure)),
                 "Try again on this or another node. If the error persists, check /api/v1/health/ready and make sure that the cluster has quorum.");

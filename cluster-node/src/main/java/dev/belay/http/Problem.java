@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Locale;
@@ -17,7 +18,8 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
      */
     public enum Code {
         UNAUTHORIZED(401, "Missing or invalid credentials"),
-        FOREIGN_PAGE(403, "Cross-site request blocked"),
+        @WireName("FOREIGN_PAGE")
+        CROSS_SITE_REQUEST(403, "Cross-site request blocked"),
         FORBIDDEN(403, "Permission denied"),
         UNKNOWN_PATH(404, "No such path"),
         VM_NOT_FOUND(404, "No such VM"),
@@ -33,18 +35,21 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         MALFORMED_REQUEST(400, "Malformed request"),
         MALFORMED_BODY(400, "Malformed body"),
         INVALID_PARAMETER(400, "Invalid parameter"),
-        SLOW_BODY(408, "Request body timed out"),
+        @WireName("SLOW_BODY")
+        BODY_TIMEOUT(408, "Request body timed out"),
         BODY_TOO_LARGE(413, "Request body too large"),
         UNSUPPORTED_MEDIA_TYPE(415, "Unsupported media type"),
         INVALID_SPEC(422, "Invalid VM specification"),
         INVALID_BODY(422, "Invalid body"),
         INVALID_SOURCE(422, "Cannot import the source"),
-        NO_SERVER_FITS(422, "No server can run the VM"),
+        @WireName("NO_SERVER_FITS")
+        NO_ELIGIBLE_SERVER(422, "No server can run the VM"),
         UNSUPPORTED(422, "Not supported"),
         UPGRADE_REQUIRED(426, "WebSocket required"),
         TOO_MANY_REQUESTS(429, "Too many requests"),
         OUTCOME_UNKNOWN(503, "Outcome unknown"),
-        NOT_ANSWERING(503, "Cluster not responding"),
+        @WireName("NOT_ANSWERING")
+        NOT_RESPONDING(503, "Cluster not responding"),
         NOT_READY(503, "Node not ready"),
         INTERNAL(500, "Internal error");
 

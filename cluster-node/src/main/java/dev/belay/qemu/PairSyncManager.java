@@ -201,8 +201,8 @@ final class PairSyncManager {
     }
 
     /**
-     * Runs a registered sync. The pair is in stage {@code RAISING} while it syncs, and then in
-     * {@code MIRRORED}, {@code MOVED} (migrated) or {@code LEADING} (lockstep).
+     * Runs a registered sync. The pair is in stage {@code SYNCING} while it syncs, and then in
+     * {@code MIRRORED}, {@code MIGRATED} or {@code LOCKSTEP_PRIMARY}.
      */
     List<Timing> run(
             Sync sync,
@@ -231,7 +231,7 @@ final class PairSyncManager {
             throws IOException {
         var existingMember = finishRollbackAndFindMember(sync);
         if (existingMember != null
-                && existingMember.state().stage() == PairState.Stage.MOVED
+                && existingMember.state().stage() == PairState.Stage.MIGRATED
                 && !existingMember.qmp().runState().equals("postmigrate")) {
             // The saved stage is stale: the guest resumed on this server, and the node crashed
             // before recording that.
@@ -267,7 +267,7 @@ final class PairSyncManager {
         }
         sync.throwIfAborted();
         replica.watchdogs().extendDeadline(leaseDeadlineLookup.applyAsLong(sync.primary));
-        var state = new PairState(PairState.Stage.RAISING, sync.secondary, address);
+        var state = new PairState(PairState.Stage.SYNCING, sync.secondary, address);
         state.write(replica.files());
         var member = pairs.register(replica, state);
         Runnable abortCheck =
@@ -297,7 +297,7 @@ final class PairSyncManager {
                                         member::requireRecentCoordinatorContact,
                                         syncContext)
                                 .run();
-                completeSync(member, PairState.Stage.MOVED);
+                completeSync(member, PairState.Stage.MIGRATED);
                 return timings;
             }
             packetFilter.setPassOnlyComparedTraffic(replica.taps(), true);
@@ -313,7 +313,7 @@ final class PairSyncManager {
                                         syncContext.reportProgress(stage, percent);
                                     }))
                             .run();
-            completeSync(member, PairState.Stage.LEADING);
+            completeSync(member, PairState.Stage.LOCKSTEP_PRIMARY);
             return timings;
         } catch (IOException | RuntimeException e) {
             throw rollBackAfterFailure(member, sync, e);
@@ -355,7 +355,7 @@ final class PairSyncManager {
      */
     private @Nullable PairMember finishRollbackAndFindMember(Sync sync) throws IOException {
         var existingMember = pairs.find(sync.primary).orElse(null);
-        if (existingMember == null || existingMember.state().stage() != PairState.Stage.RAISING) {
+        if (existingMember == null || existingMember.state().stage() != PairState.Stage.SYNCING) {
             return existingMember;
         }
         try {

@@ -154,7 +154,7 @@ final class ReplicaReattacher {
                     replica.leaseExemption().restore(context.packetFilter());
                     replica.connections().reattach(REATTACH_TIMEOUT);
                     member.filter(pairMember ->
-                                    pairMember.state().stage() == PairState.Stage.RAISING)
+                                    pairMember.state().stage() == PairState.Stage.SYNCING)
                             .ifPresent(this::rollBackInterruptedSync);
                     lockstepPrimary
                             .filter(pairMember -> pairMember.state().hasCompletedSync())
@@ -252,8 +252,7 @@ final class ReplicaReattacher {
     }
 
     /**
-     * Rolls back a sync that a node restart interrupted. {@code Stage.RAISING} marks a sync in
-     * progress.
+     * Rolls back a sync that a node restart interrupted.
      */
     private void rollBackInterruptedSync(PairMember member) {
         try {

@@ -55,13 +55,12 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Kills the replica or shortens a shutdown in progress, depending on the mode. {@code LEAVE}
-     * means that the server itself is shutting down.
+     * Kills the replica or shortens a shutdown in progress, depending on the mode.
      */
     private static void hastenShutdown(Replica replica, StopMode mode) {
         switch (mode) {
             case SHUTDOWN -> {}
-            case LEAVE -> replica.powerButton().shortenTimeout(StopMode.SERVER_SHUTDOWN_TIMEOUT);
+            case SERVER_SHUTDOWN -> replica.powerButton().shortenTimeout(StopMode.SERVER_SHUTDOWN_TIMEOUT);
             case KILL -> replica.killMainProcess();
         }
     }
@@ -96,7 +95,7 @@ final class ReplicaTerminator {
                 killNotice =
                         replica.powerButton()
                                 .pressUntilPoweredOff(
-                                        mode == StopMode.LEAVE
+                                        mode == StopMode.SERVER_SHUTDOWN
                                                 ? StopMode.SERVER_SHUTDOWN_TIMEOUT
                                                 : replica.shutdownTimeout());
             }

@@ -511,7 +511,7 @@ public final class FakeCluster
                                         new RemoteStreams(
                                                 Source.single(ByteString.fromString(output))
                                                         .concat(
-                                                                endpoint == GuestEndpoint.PICTURE
+                                                                endpoint == GuestEndpoint.SCREENSHOT
                                                                         ? Source.empty()
                                                                         : Source.never()),
                                                 Flow.of(ByteString.class)
@@ -576,13 +576,12 @@ public final class FakeCluster
     public volatile Optional<BackupPlans> backupPlansOverride = Optional.empty();
 
     /**
-     * Records the parameters, and replays {@link #streamOutput} as the progress stream. The PICTURE
-     * (screenshot) endpoint is used because its stream is finite.
+     * Records the parameters, and replays {@link #streamOutput} as the progress stream. The screenshot endpoint is used because its stream is finite.
      */
     public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {
         lastBackupParameters = Optional.of(parameters);
-        return openGuestEndpoint(GuestEndpoint.PICTURE)
+        return openGuestEndpoint(GuestEndpoint.SCREENSHOT)
                 .thenApply(opened -> opened.map(ProgressChannel::decode));
     }
 

@@ -316,15 +316,14 @@ class OpenApiTest {
         }
     }
 
-    /** {@code FOREIGN_PAGE} rejects a cross-origin request. */
     private static boolean appliesToAnyRequest(Problem.Code code) {
         return switch (code) {
             case MALFORMED_REQUEST,
-                    FOREIGN_PAGE,
+                    CROSS_SITE_REQUEST,
                     FORBIDDEN,
                     UNKNOWN_PATH,
                     METHOD_NOT_ALLOWED,
-                    SLOW_BODY,
+                    BODY_TIMEOUT,
                     TOO_MANY_REQUESTS ->
                     true;
             default -> false;

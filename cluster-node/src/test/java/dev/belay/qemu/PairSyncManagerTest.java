@@ -95,10 +95,10 @@ class PairSyncManagerTest {
         assertThat(PairState.read(replica.files())).contains(interruptedSync.state());
     }
 
-    /** Reattaches the replica in stage {@code RAISING}, which means syncing. */
+    /** Reattaches the replica in stage {@code SYNCING}. */
     private PairMember simulateSyncInProgress(long secondaryEpoch) throws IOException {
         new PairState(
-                        PairState.Stage.RAISING,
+                        PairState.Stage.SYNCING,
                         replicaId(secondaryEpoch, "beta"),
                         new PairAddress("10.0.0.2", 1, 2, List.of()))
                 .write(replica.files());

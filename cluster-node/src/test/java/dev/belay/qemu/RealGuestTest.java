@@ -88,7 +88,6 @@ class RealGuestTest {
         assertThat(lab.events).isEmpty();
     }
 
-    /** {@code StopMode.LEAVE} is used when the server itself shuts down. */
     @Test
     void killsUnresponsiveGuestAfter30SecondsOnServerShutdown() {
         var replicaId = lab.replicaId("web", 1);
@@ -97,7 +96,7 @@ class RealGuestTest {
         awaitResult(replicas.start(replicaId, specWithoutOs, DiskHistory.NONE));
 
         var killReason =
-                awaitResult(replicas.stop(replicaId.vm(), replicaId.epoch(), StopMode.LEAVE));
+                awaitResult(replicas.stop(replicaId.vm(), replicaId.epoch(), StopMode.SERVER_SHUTDOWN));
 
         assertThat(killReason.orElseThrow())
                 .matches("killed after 3\\d s: the guest did not shut down");

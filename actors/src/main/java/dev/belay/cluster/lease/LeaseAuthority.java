@@ -1,5 +1,6 @@
 package dev.belay.cluster.lease;
 
+import dev.belay.model.WireName;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.util.concurrent.CompletionStage;
@@ -22,7 +23,8 @@ public interface LeaseAuthority {
          * The server is suspected of having failed, and the cluster is waiting for the last lease
          * to expire. The renewal is denied for now, but a later request may succeed.
          */
-        DOUBTED,
+        @WireName("DOUBTED")
+        SUSPECTED,
         /** The journal has no record that this incarnation was admitted to the cluster. */
         UNKNOWN
     }

@@ -228,7 +228,7 @@ public final class LeaseRenewer implements AutoCloseable {
                 nextGrant = new CompletableFuture<>();
                 pendingGrant.complete(true);
             }
-            case DOUBTED -> {
+            case SUSPECTED -> {
                 LOG.info(
                         "lease for {}{} withheld because the server is suspect; retrying",
                         server,
@@ -244,7 +244,7 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * Retries early after the verdict DOUBTED, which means that the cluster suspects this server of
+     * Retries early when the cluster suspects this server of
      * having failed. If the cluster drops its suspicion, the retry can renew the lease before it
      * expires.
      */

@@ -41,7 +41,7 @@ final class LivenessProbe {
         /**
          * Handles a probe result.
          *
-         * @param watchdogResult {@code SILENT} if the watchdogs' port did not respond or was not
+         * @param watchdogResult {@code NO_RESPONSE} if the watchdogs' port did not respond or was not
          *     probed
          * @param status the status that the node process reported, if it responded
          */
@@ -127,8 +127,8 @@ final class LivenessProbe {
             watchdogProbe.onNodeReplied();
             var status = parseStatus(line);
             listener.onResult(
-                    status.isPresent() ? ConnectResult.ANSWERED : ConnectResult.SILENT,
-                    ConnectResult.SILENT,
+                    status.isPresent() ? ConnectResult.RESPONDED : ConnectResult.NO_RESPONSE,
+                    ConnectResult.NO_RESPONSE,
                     status);
             if (!awaitNextProbe(connection, in)) {
                 return;
@@ -167,7 +167,7 @@ final class LivenessProbe {
     }
 
     private void reportSilence() {
-        listener.onResult(ConnectResult.SILENT, watchdogProbe.result());
+        listener.onResult(ConnectResult.NO_RESPONSE, watchdogProbe.result());
     }
 
     private void onConnectionError(IOException error) {
@@ -197,9 +197,9 @@ final class LivenessProbe {
     private ConnectResult tryConnect(int port) {
         try (var socket = new Socket()) {
             socket.connect(address(port), CONNECT_TIMEOUT_MILLIS);
-            return ConnectResult.ANSWERED;
+            return ConnectResult.RESPONDED;
         } catch (IOException e) {
-            return ConnectErrors.isRefused(e) ? ConnectResult.REFUSED : ConnectResult.SILENT;
+            return ConnectErrors.isRefused(e) ? ConnectResult.REFUSED : ConnectResult.NO_RESPONSE;
         }
     }
 

@@ -41,11 +41,11 @@ final class WatchdogProbe {
         currentGap = new ReplyGap();
     }
 
-    /** Returns {@code ANSWERED} if a watchdog has just responded, and otherwise {@code SILENT}. */
+    /** Returns {@code RESPONDED} if a watchdog has just responded, and otherwise {@code NO_RESPONSE}. */
     ConnectResult result() {
         return currentGap.watchdogResponseExpiry.hasPassed()
-                ? ConnectResult.SILENT
-                : ConnectResult.ANSWERED;
+                ? ConnectResult.NO_RESPONSE
+                : ConnectResult.RESPONDED;
     }
 
     void run(BooleanSupplier shouldStop) {

@@ -42,16 +42,20 @@ public record Drill(
     /** The progress of a drill. The constant names are part of the API. */
     public enum Stage {
         /** The server is cut off from the other nodes (or the attempt to cut it off has failed). */
-        CUT,
+        @WireName("CUT")
+        ISOLATED,
         /** The isolation has been lifted, and the server is rejoining. */
-        RETURNING,
+        @WireName("RETURNING")
+        REJOINING,
         /** The drill has ended, and the server has rejoined. */
-        BACK,
+        @WireName("BACK")
+        REJOINED,
         /** The drill has ended, but the server has not rejoined and needs an operator. */
-        AWAY;
+        @WireName("AWAY")
+        REJOIN_FAILED;
 
         public boolean isOver() {
-            return this == BACK || this == AWAY;
+            return this == REJOINED || this == REJOIN_FAILED;
         }
     }
 
@@ -132,16 +136,12 @@ public record Drill(
                             .map(Duration::toMillis));
         }
 
-        /**
-         * Returns RUNS_ON if the original process kept running, TAKEN_OVER if the secondary took
-         * over, and BOOTS if the VM was restarted.
-         */
         private Outcome outcome(ReplicaId currentReplicaId) {
             return initialReplicaId.filter(currentReplicaId::equals).isPresent()
-                    ? Outcome.RUNS_ON
+                    ? Outcome.KEEPS_RUNNING
                     : initialSecondary.filter(currentReplicaId::equals).isPresent()
                             ? Outcome.TAKEN_OVER
-                            : Outcome.BOOTS;
+                            : Outcome.RESTARTS;
         }
     }
 
@@ -207,7 +207,7 @@ public record Drill(
         return new Drill(
                 forecast.server(),
                 at,
-                Stage.CUT,
+                Stage.ISOLATED,
                 false,
                 forecast.vmForecasts().stream()
                         .flatMap(vmForecast ->
@@ -240,7 +240,7 @@ public record Drill(
                 startedAt,
                 isReconnected ? stageAfterIsolation(node, isServerLost, isTimedOut) : stage,
                 wasIsolationDetected || isServerLost,
-                stage == Stage.CUT
+                stage == Stage.ISOLATED
                         ? vmResults.stream()
                                 .map(vmResult -> measureIfSettled(vmResult, cluster, isReconnected))
                                 .toList()
@@ -250,11 +250,11 @@ public record Drill(
     private static Stage stageAfterIsolation(
             Optional<ObservedNode> node, boolean isServerLost, boolean isTimedOut) {
         if (!isServerLost) {
-            return Stage.BACK;
+            return Stage.REJOINED;
         }
         return isTimedOut || node.filter(Drill::isPoweredOff).isPresent()
-                ? Stage.AWAY
-                : Stage.RETURNING;
+                ? Stage.REJOIN_FAILED
+                : Stage.REJOINING;
     }
 
     private static boolean isPoweredOff(ObservedNode node) {
@@ -280,7 +280,7 @@ public record Drill(
      * rejoining.
      */
     public boolean matchesForecast() {
-        return stage != Stage.AWAY && vmsMatchedForecast();
+        return stage != Stage.REJOIN_FAILED && vmsMatchedForecast();
     }
 
     public boolean vmsMatchedForecast() {
@@ -290,7 +290,7 @@ public record Drill(
     /** Describes the progress or result, without a trailing period. */
     public String summary() {
         return switch (stage) {
-            case CUT ->
+            case ISOLATED ->
                     vmResults.isEmpty()
                             ? "%s is isolated, and no VM is affected".formatted(server)
                             : "%s is isolated. Results so far: %d of %s"
@@ -301,9 +301,9 @@ public record Drill(
                                                             vmResult.measurement().isPresent())
                                                     .count(),
                                             Phrases.count(vmResults.size(), "VM"));
-            case RETURNING -> server + " is no longer isolated and is rejoining";
-            case BACK -> describeResult();
-            case AWAY ->
+            case REJOINING -> server + " is no longer isolated and is rejoining";
+            case REJOINED -> describeResult();
+            case REJOIN_FAILED ->
                     "%s. %s has not rejoined: check the server, and power it on if its fence agent powered it off"
                             .formatted(describeResult(), server);
         };

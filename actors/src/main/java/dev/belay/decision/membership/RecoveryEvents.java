@@ -57,7 +57,7 @@ public final class RecoveryEvents {
 
     /** Returns the events that fence a server that the operator has confirmed to be off. */
     public static List<ServerEvent> fenceLostServer(ServerState state, Instant at) {
-        return fence(state, new FencingProof(FencingProof.Kind.PERSON, "confirmed off when " + REASON, at));
+        return fence(state, new FencingProof(FencingProof.Kind.OPERATOR, "confirmed off when " + REASON, at));
     }
 
     /**
@@ -83,7 +83,7 @@ public final class RecoveryEvents {
             events.add(new ServerEvent.ServerAdmitted(at, local));
             latest = ServerEventApplier.apply(state, events.getLast());
         }
-        events.addAll(fence(latest, new FencingProof(FencingProof.Kind.CLEANED, "its VMs were stopped when " + REASON, at)));
+        events.addAll(fence(latest, new FencingProof(FencingProof.Kind.VMS_TERMINATED, "its VMs were stopped when " + REASON, at)));
         return events;
     }
 

@@ -15,8 +15,11 @@ public sealed interface IncarnationCommand {
      */
     record Persist(Incarnation incarnation, boolean cleanedUp) implements IncarnationCommand {}
 
-    /** Renews this incarnation's lease from now on. {@link Incarnation#NONE} stops the renewals. */
-    record HoldLease(Incarnation incarnation) implements IncarnationCommand {}
+    /** Selects the incarnation whose lease the node renews from now on. */
+    record SetLeaseRenewal(Incarnation incarnation) implements IncarnationCommand {
+        /** Stops renewing any lease. */
+        public static final SetLeaseRenewal STOP = new SetLeaseRenewal(Incarnation.NONE);
+    }
 
     /**
      * Requests admission from the server's entity (the cluster-wide actor that manages the server).

@@ -2,7 +2,7 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.server.IncarnationCommand.HoldLease;
+import dev.belay.decision.server.IncarnationCommand.SetLeaseRenewal;
 import dev.belay.decision.server.IncarnationCommand.Join;
 import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.Persist;
@@ -27,9 +27,9 @@ import dev.belay.model.Incarnation;
  *  Serving --Leave--> Leaving --GuestsShutDown--> FinalCleanup --CleanupCompleted--> Left
  * </pre>
  *
- * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. The node
- * never reuses an incarnation that is cleaned up or dates from an earlier boot. Otherwise the node
- * would consider itself admitted while the cluster waits for the next incarnation. The node
+ * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. After a
+ * cleanup or a reboot, the node must join with a new incarnation. If it kept the old incarnation,
+ * it would consider itself admitted while the cluster was still waiting for it to rejoin. The node
  * persists each cleanup before reporting it, so that a restarted node cannot reuse the incarnation.
  *
  * <p>Start commands are accepted only for the current incarnation (safety rules 1, 11).
@@ -99,12 +99,11 @@ public final class IncarnationStateMachine {
         };
     }
 
-    /** Stops lease renewal with {@code HoldLease(NONE)}, and kills all replicas. */
     private static Transition<IncarnationState, IncarnationCommand> startFinalCleanup(
             Incarnation lastIncarnation) {
         return Transition.of(
                 new IncarnationState.FinalCleanup(lastIncarnation, true),
-                new HoldLease(Incarnation.NONE),
+                SetLeaseRenewal.STOP,
                 new KillAllReplicas(lastIncarnation));
     }
 
@@ -206,7 +205,7 @@ public final class IncarnationStateMachine {
                     Transition.of(
                             new Serving(incarnation),
                             new Persist(incarnation, false),
-                            new HoldLease(incarnation));
+                            new SetLeaseRenewal(incarnation));
             case IncarnationInput.CleanUp(var upTo, _)
                     when state.lastIncarnation().isAfter(upTo) && !upTo.equals(Incarnation.NONE) ->
                     Transition.of(state);
@@ -235,7 +234,7 @@ public final class IncarnationStateMachine {
                     Transition.of(state, new Join(state.lastIncarnation(), false));
             case IncarnationInput.Admitted(var incarnation)
                     when incarnation.equals(state.lastIncarnation()) ->
-                    Transition.of(state, new HoldLease(incarnation));
+                    Transition.of(state, new SetLeaseRenewal(incarnation));
             case IncarnationInput.Admitted(var incarnation)
                     when incarnation.isAfter(state.lastIncarnation()) ->
                     startCleanup(state.lastIncarnation(), incarnation);
@@ -294,7 +293,7 @@ public final class IncarnationStateMachine {
             Incarnation lastIncarnation, Incarnation upTo) {
         return Transition.of(
                 new CleaningUp(lastIncarnation, upTo, true),
-                new HoldLease(Incarnation.NONE),
+                SetLeaseRenewal.STOP,
                 // NONE means that the cluster has no record of this server.
                 new KillAllReplicas(upTo, upTo.equals(Incarnation.NONE)));
     }

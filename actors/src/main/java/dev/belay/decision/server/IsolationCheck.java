@@ -21,6 +21,6 @@ public final class IsolationCheck {
     public static boolean isIsolated(boolean hasQuorum, Collection<ServerLiveness> servers) {
         return !hasQuorum
                 && servers.stream()
-                        .allMatch(server -> server.nodeProbes().result() == ConnectResult.SILENT);
+                        .allMatch(server -> server.nodeProbes().result() == ConnectResult.NO_RESPONSE);
     }
 }

@@ -99,7 +99,7 @@ final class ServerAdmission {
                 rebooted
                         ? new FencingProof(FencingProof.Kind.REBOOTED, "the server rebooted", at)
                         : new FencingProof(
-                                FencingProof.Kind.CLEANED,
+                                FencingProof.Kind.VMS_TERMINATED,
                                 "the server reported that it killed all its VMs",
                                 at);
         var precedingEvents = new ArrayList<ServerEvent>();

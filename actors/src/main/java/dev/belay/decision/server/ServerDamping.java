@@ -140,7 +140,7 @@ final class ServerDamping {
 
     static FencingProof operatorProof(Instant at) {
         return new FencingProof(
-                FencingProof.Kind.PERSON,
+                FencingProof.Kind.OPERATOR,
                 "an operator confirmed that the server is powered off",
                 at);
     }

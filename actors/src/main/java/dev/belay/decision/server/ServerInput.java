@@ -104,7 +104,7 @@ public sealed interface ServerInput {
          * Fence immediately, because the node process is dead or the server has been unresponsive
          * for longer than {@code belay.fencing.after-silence}.
          */
-        AT_ONCE
+        IMMEDIATE
     }
 
     /** The server responded to the node that runs this entity. */

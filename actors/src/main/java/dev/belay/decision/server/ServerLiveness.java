@@ -50,11 +50,11 @@ public record ServerLiveness(
 
     public enum ConnectResult {
         /** A process accepted the connection and responded as expected. */
-        ANSWERED,
+        RESPONDED,
         /** The remote kernel reports that no process is listening. */
         REFUSED,
         /** Timed out: a dead machine, a broken link, or a hung or overloaded process. */
-        SILENT
+        NO_RESPONSE
     }
 
     /** A point in time on the observer's clocks. The wall-clock time is for display only. */
@@ -109,7 +109,7 @@ public record ServerLiveness(
     }
 
     public static ServerLiveness initial(Moment now) {
-        var noProbes = new ProbeStreak(ConnectResult.SILENT, now, 0);
+        var noProbes = new ProbeStreak(ConnectResult.NO_RESPONSE, now, 0);
         return new ServerLiveness(
                 false,
                 Optional.empty(),
@@ -157,16 +157,16 @@ public record ServerLiveness(
             ConnectResult nodeResult, ConnectResult watchdogResult, Moment now) {
         boolean respondsAgain =
                 respondingAgainAt.isEmpty()
-                        && nodeResult == ConnectResult.ANSWERED
+                        && nodeResult == ConnectResult.RESPONDED
                         && missingSince.isPresent()
-                        && nodeProbes.result() != ConnectResult.ANSWERED
+                        && nodeProbes.result() != ConnectResult.RESPONDED
                         && hasElapsed(
                                 now.monotonic(), nodeProbes.startedAt().monotonic(), MIN_OUTAGE);
         return new ServerLiveness(
                 wasEverUp,
                 missingSince,
                 respondsAgain ? Optional.of(now.monotonic()) : respondingAgainAt,
-                nodeResult == ConnectResult.ANSWERED && isRespondingStably(now.monotonic())
+                nodeResult == ConnectResult.RESPONDED && isRespondingStably(now.monotonic())
                         ? Optional.of(now.monotonic())
                         : lastStableAt,
                 nodeProbes.append(nodeResult, now),
@@ -181,7 +181,7 @@ public record ServerLiveness(
      * forever.
      */
     private boolean isRespondingStably(Duration now) {
-        return nodeProbes.result() == ConnectResult.ANSWERED
+        return nodeProbes.result() == ConnectResult.RESPONDED
                 && hasElapsed(now, nodeProbes.startedAt().monotonic(), MIN_STABLE_UPTIME)
                 && missingSince
                         .filter(start -> !hasElapsed(now, start.monotonic(), REJOIN_TIMEOUT))
@@ -196,7 +196,7 @@ public record ServerLiveness(
         return missingSince
                 .filter(_ ->
                         respondingAgainAt.isPresent()
-                                || nodeProbes.result() != ConnectResult.ANSWERED)
+                                || nodeProbes.result() != ConnectResult.RESPONDED)
                 .map(start -> new Outage(start.monotonic(), respondingAgainAt.orElse(now)))
                 .or(() -> lastOutage);
     }
@@ -222,7 +222,7 @@ public record ServerLiveness(
             // The long REJOIN_TIMEOUT does no harm while the server renews its lease, because the
             // lease keeps the server's VMs running. If the renewals stop, MissingLeaseDetector
             // reports the server before this timeout.
-            case ANSWERED ->
+            case RESPONDED ->
                     lostIfTimedOut(
                             hasElapsed(now, streakStart, REJOIN_TIMEOUT),
                             "node process responds but has not joined the cluster",
@@ -238,7 +238,7 @@ public record ServerLiveness(
                             true);
             // A hung process gets as much time as a crashed one. The wait must end, because
             // watchdogs also respond on an otherwise unusable server (safety rule 13).
-            case SILENT -> {
+            case NO_RESPONSE -> {
                 boolean mayRecover =
                         isOnlyNodeProcessHung()
                                 && !isProcessOverdue(now, lastSignOfLife, streakStart, timeouts);
@@ -251,8 +251,8 @@ public record ServerLiveness(
     }
 
     private boolean isOnlyNodeProcessHung() {
-        return nodeProbes.result() == ConnectResult.SILENT
-                && watchdogProbes.result() == ConnectResult.ANSWERED;
+        return nodeProbes.result() == ConnectResult.NO_RESPONSE
+                && watchdogProbes.result() == ConnectResult.RESPONDED;
     }
 
     /** Returns whether a crashed or hung node process has used up its time to recover. */
@@ -281,7 +281,7 @@ public record ServerLiveness(
      * detect that most servers vanished together (safety rule 16).
      */
     public Optional<Duration> unresponsiveSince() {
-        if (missingSince.isPresent() && nodeProbes.result() != ConnectResult.ANSWERED) {
+        if (missingSince.isPresent() && nodeProbes.result() != ConnectResult.RESPONDED) {
             return missingSince.map(Moment::monotonic);
         }
         return haveAllProcessesExited()
@@ -327,7 +327,7 @@ public record ServerLiveness(
      * later than the node process, it is measured from then.
      */
     public Duration silenceDuration(Duration now) {
-        if (missingSince.isEmpty() || nodeProbes.result() != ConnectResult.SILENT) {
+        if (missingSince.isEmpty() || nodeProbes.result() != ConnectResult.NO_RESPONSE) {
             return Duration.ZERO;
         }
         var nodeSilentSince = nodeProbes.startedAt().monotonic();
@@ -367,24 +367,24 @@ public record ServerLiveness(
 
     private String describeNodeProbes(ServerName server) {
         return switch (nodeProbes.result()) {
-            case ANSWERED ->
+            case RESPONDED ->
                     "node process on " + server + " responds but has not joined the cluster";
             case REFUSED ->
                     "connection to %s refused: the node process is not running".formatted(server);
-            case SILENT -> "no response from the node process on " + server;
+            case NO_RESPONSE -> "no response from the node process on " + server;
         };
     }
 
     private String describeWatchdogProbes(ServerName server) {
         return switch (watchdogProbes.result()) {
-            case ANSWERED ->
+            case RESPONDED ->
                     "VMs on "
                             + server
                             + " may still be running: their watchdogs accept connections";
             case REFUSED ->
                     "connection to the VM watchdogs on %s also refused: no Belay processes are left"
                             .formatted(server);
-            case SILENT ->
+            case NO_RESPONSE ->
                     "no response from the VM watchdogs on " + server + ": VMs may still be running";
         };
     }

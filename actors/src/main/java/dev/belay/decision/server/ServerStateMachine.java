@@ -35,7 +35,7 @@ import java.util.Optional;
  * <pre>
  *  Unknown --Join--> Live --Lost--> Suspect --LeaseExpired--> Fenced
  *  Suspect --Responded--> Live
- *  Live, Suspect --Lost (AT_ONCE)--> Fencing
+ *  Live, Suspect --Lost (IMMEDIATE)--> Fencing
  *  Fencing --LeaseExpired, or powered off by the fence agent--> Fenced
  *  Fenced --Join of an incarnation that was confirmed off--> Fencing
  *  Live, Suspect, Fencing, Fenced --Join after cleanup--> Live (next incarnation)
@@ -45,8 +45,8 @@ import java.util.Optional;
  * everything that the previous incarnation ran is known to have stopped.
  *
  * <p>{@link FencingBegan} only begins the fencing. It is complete once there is proof: the lease
- * expired (LEASE), the server rebooted (REBOOTED) or stopped its own VMs (CLEANED), or the fence
- * agent (AGENT) or an operator (PERSON) confirmed that the server is off.
+ * expired, the server rebooted or stopped its own VMs, or the fence
+ * agent or an operator confirmed that the server is off.
  */
 public final class ServerStateMachine {
     private ServerStateMachine() {}
@@ -126,7 +126,7 @@ public final class ServerStateMachine {
                                             lost.totalServerCount()));
             case ServerInput.Lost lost when lost.fencingFutile() ->
                     ignored("fencing would recover no VM");
-            case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
+            case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.IMMEDIATE ->
                     startFencing(state, at, lost.evidence());
             case ServerInput.Lost lost -> ServerSuspicion.begin(state, at, lost);
             case ServerInput.Responded _ -> ignored("live");
@@ -237,7 +237,7 @@ public final class ServerStateMachine {
 
     private static FencingProof shutdownProof(Instant at) {
         return new FencingProof(
-                FencingProof.Kind.CLEANED, "the server stopped all its VMs and shut down", at);
+                FencingProof.Kind.VMS_TERMINATED, "the server stopped all its VMs and shut down", at);
     }
 
     /**
@@ -386,7 +386,7 @@ public final class ServerStateMachine {
     private static boolean contradictsProof(Fenced state, ServerInput.Join join) {
         boolean wasConfirmedOff =
                 state.proof().kind() == FencingProof.Kind.AGENT
-                        || state.proof().kind() == FencingProof.Kind.PERSON;
+                        || state.proof().kind() == FencingProof.Kind.OPERATOR;
         return wasConfirmedOff
                 && join.lastIncarnation().equals(state.server().incarnation())
                 && join.bootId().equals(state.server().bootId())
@@ -399,7 +399,7 @@ public final class ServerStateMachine {
                 new ServerEvent.FencingProofVoided(
                         at,
                         server.incarnation(),
-                        state.proof().kind() == FencingProof.Kind.PERSON
+                        state.proof().kind() == FencingProof.Kind.OPERATOR
                                 ? "the server responded after an operator had confirmed it was off"
                                 : "the server responded after its fence agent had confirmed it was off, so the agent is not trusted"),
                 ServerAction.AwaitLeaseExpiry.of(
@@ -429,7 +429,7 @@ public final class ServerStateMachine {
             // A newer incarnation implies that the older one was confirmed stopped.
             var proof =
                     new FencingProof(
-                            FencingProof.Kind.CLEANED, "the server has a newer incarnation", at);
+                            FencingProof.Kind.VMS_TERMINATED, "the server has a newer incarnation", at);
             return actionOnly(
                     new ServerAction.NotifyVm(
                             query.vm(),

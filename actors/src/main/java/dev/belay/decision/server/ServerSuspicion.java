@@ -54,7 +54,7 @@ final class ServerSuspicion {
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     new Ignored<>("not about the current incarnation " + server.incarnation());
             case ServerInput.Lost lost when !mayBeFenced(lost) -> skipFencing(state, at, lost);
-            case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
+            case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.IMMEDIATE ->
                     ServerStateMachine.startFencing(state.live(), at, lost.evidence());
             case ServerInput.Lost _ -> new Ignored<>("waiting for the lease to expire");
             case ServerInput.Responded(var incarnation)

@@ -49,8 +49,7 @@ import java.util.Optional;
  * Predicts what would happen if a node failed now. It runs the real state machines on copies of
  * their state, executes none of their actions, and assumes that servers complete every request.
  *
- * <p>An affected VM restarts elsewhere ({@code BOOTS}), is taken over by its secondary ({@code
- * TAKEN_OVER}), loses only its secondary ({@code RUNS_ON}), is paused ({@code STANDS_STILL}), or
+ * <p>An affected VM restarts elsewhere, is taken over by its secondary, loses only its secondary, is paused, or
  * stays down.
  */
 public final class FailureForecaster {
@@ -112,7 +111,7 @@ public final class FailureForecaster {
                 .map(vmState ->
                         new VmForecast(
                                 vmState.name(),
-                                Outcome.STANDS_STILL,
+                                Outcome.PAUSES,
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
@@ -267,10 +266,10 @@ public final class FailureForecaster {
                 finalServer.isEmpty()
                         ? Outcome.STAYS_DOWN
                         : restarts
-                                ? Outcome.BOOTS
+                                ? Outcome.RESTARTS
                                 : isOnFailedNode(ReplicaIds.current(vmState))
                                         ? Outcome.TAKEN_OVER
-                                        : Outcome.RUNS_ON;
+                                        : Outcome.KEEPS_RUNNING;
         return new VmForecast(
                 name,
                 outcome,
@@ -357,9 +356,9 @@ public final class FailureForecaster {
 
     private Optional<Long> expectedRecoveryMs(Outcome outcome) {
         return switch (outcome) {
-            case BOOTS -> longestRestartMs;
+            case RESTARTS -> longestRestartMs;
             case TAKEN_OVER -> longestTakeoverMs;
-            case RUNS_ON, STAYS_DOWN, STANDS_STILL -> Optional.empty();
+            case KEEPS_RUNNING, STAYS_DOWN, PAUSES -> Optional.empty();
         };
     }
 

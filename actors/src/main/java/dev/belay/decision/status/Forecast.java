@@ -8,8 +8,7 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * A prediction of what would happen if a node failed now. The outcome {@code BOOTS} means that a VM
- * restarts elsewhere.
+ * A prediction of what would happen if a node failed now.
  *
  * @param explanation the basis of the prediction, in full sentences
  * @param vmForecasts the affected VMs, in the order in which they would be placed
@@ -29,13 +28,13 @@ public record Forecast(
     /**
      * Returns a copy that lists only the VMs that the user may see. The outcomes are not
      * recalculated, so they still account for the memory that hidden VMs would use. The summary is
-     * rebuilt, unless all VMs would pause ({@code STANDS_STILL}).
+     * rebuilt, unless all VMs would pause.
      */
     public Forecast restrictedTo(Predicate<VmName> isVisible) {
         var visible =
                 vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();
         boolean summaryDependsOnVms =
-                !vmForecasts.isEmpty() && vmForecasts.getFirst().outcome() != Outcome.STANDS_STILL;
+                !vmForecasts.isEmpty() && vmForecasts.getFirst().outcome() != Outcome.PAUSES;
         return summaryDependsOnVms
                 ? of(server, visible)
                 : new Forecast(server, summary, shortSummary, explanation, visible);
@@ -50,19 +49,19 @@ public record Forecast(
             ServerName server,
             String explanation,
             List<VmForecast> vmForecasts,
-            boolean hasExemptVms) {
-        var effect = hasExemptVms ? "only VMs with a single disk copy keep running" : "all VMs pause";
+            boolean someVmsKeepRunning) {
+        var effect = someVmsKeepRunning ? "only VMs with a single disk copy keep running" : "all VMs pause";
         return new Forecast(
                 server,
                 "If %s fails now, %s".formatted(server, effect),
-                hasExemptVms ? "quorum is lost" : effect,
+                someVmsKeepRunning ? "quorum is lost" : effect,
                 explanation,
                 vmForecasts);
     }
 
     static Forecast of(ServerName server, List<VmForecast> vmForecasts) {
         var downVms = vmsWithOutcome(Outcome.STAYS_DOWN, vmForecasts);
-        long restartCount = vmsWithOutcome(Outcome.BOOTS, vmForecasts).size();
+        long restartCount = vmsWithOutcome(Outcome.RESTARTS, vmForecasts).size();
         return new Forecast(
                 server,
                 "If %s fails now, %s"

@@ -119,7 +119,7 @@ final class NodeConcerns {
                             "Server %s is not responding, and neither are most other servers",
                             "Check the network and any other infrastructure that the servers share.",
                             this::withNodeRecovered);
-            case OUT_OF_REACH ->
+            case UNREACHABLE_WITHOUT_FAILOVER ->
                     addStatusCause(
                             Urgency.NOW,
                             "Server %s is unreachable, and its VMs cannot fail over",

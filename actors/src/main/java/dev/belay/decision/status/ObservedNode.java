@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.drill.plan.DrillPlan;
@@ -51,7 +52,8 @@ public record ObservedNode(
          * The server is unresponsive, but fencing would not help: none of its VMs can run on a
          * server that responds.
          */
-        OUT_OF_REACH,
+        @WireName("OUT_OF_REACH")
+        UNREACHABLE_WITHOUT_FAILOVER,
         FENCING,
         FENCED,
         /** The node is configured but has not joined the cluster. */
@@ -61,7 +63,7 @@ public record ObservedNode(
         public boolean isLost() {
             return switch (this) {
                 case UP, QUARANTINED, MAINTENANCE, ABSENT -> false;
-                case UNREACHABLE, FROZEN, OUT_OF_REACH, FENCING, FENCED -> true;
+                case UNREACHABLE, FROZEN, UNREACHABLE_WITHOUT_FAILOVER, FENCING, FENCED -> true;
             };
         }
     }

@@ -109,7 +109,7 @@ final class VmConcerns {
             case STOPPING -> "shutting down";
             case REBOOTING -> "rebooting";
             case DOWN -> "down";
-            case PERHAPS_DOWN -> "possibly down";
+            case POSSIBLY_DOWN -> "possibly down";
             case STARTING -> "starting";
             case UNPROTECTED -> "not protected";
             case SYNCING -> "syncing";

@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.model.WireName;
 import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.explanation.VmExplanation;
@@ -28,7 +29,8 @@ public enum VmCondition {
     REBOOTING,
     DOWN,
     /** It is unknown whether the VM runs, because its server is unreachable or quorum is lost. */
-    PERHAPS_DOWN,
+    @WireName("PERHAPS_DOWN")
+    POSSIBLY_DOWN,
     STARTING,
     /** The VM runs, but is degraded or not protected against the next failure. */
     UNPROTECTED,
@@ -41,7 +43,7 @@ public enum VmCondition {
             return state instanceof Stopped ? OFF : STOPPING;
         }
         if (!view.quorum().hasQuorum() || OnlyCopyExplanation.isUnreachable(state, view)) {
-            return PERHAPS_DOWN;
+            return POSSIBLY_DOWN;
         }
         return switch (state) {
             case Placing _, Starting _ -> STARTING;
@@ -50,12 +52,12 @@ public enum VmCondition {
             // The VM runs on two servers, and one reachable server is enough.
             case Lockstep s ->
                     UnreachablePairs.isUnreachable(s, view)
-                            ? PERHAPS_DOWN
+                            ? POSSIBLY_DOWN
                             : fromProtection(s, view);
             case GoingSolo s -> fromProtection(s, view);
             case Running _, Pairing _, Syncing _ ->
                     VmExplanation.isStatusStale(state, view)
-                            ? PERHAPS_DOWN
+                            ? POSSIBLY_DOWN
                             : fromProtection(state, view);
         };
     }

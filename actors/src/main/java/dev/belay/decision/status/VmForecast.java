@@ -30,12 +30,15 @@ public record VmForecast(
          * The cluster loses its quorum, so the VM pauses until a majority of the voting nodes is
          * back.
          */
-        STANDS_STILL,
+        @WireName("STANDS_STILL")
+        PAUSES,
         /** The VM boots on another server. */
-        BOOTS,
+        @WireName("BOOTS")
+        RESTARTS,
         /** The lockstep secondary takes over, without a reboot. */
         TAKEN_OVER,
         /** The VM keeps running on its server, but loses its mirror or secondary. */
-        RUNS_ON
+        @WireName("RUNS_ON")
+        KEEPS_RUNNING
     }
 }

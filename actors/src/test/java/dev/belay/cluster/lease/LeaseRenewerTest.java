@@ -52,12 +52,12 @@ class LeaseRenewerTest {
     }
 
     /**
-     * DOUBTED means that the cluster suspects a failure but has not fenced the server. The server
+     * The cluster suspects a failure but has not fenced the server. The server
      * must retry without waiting for the renewal interval.
      */
     @Test
     void suspectServerIsNotTreatedAsFenced() {
-        cannedReply = CompletableFuture.completedFuture(Verdict.DOUBTED);
+        cannedReply = CompletableFuture.completedFuture(Verdict.SUSPECTED);
         try (var renewer = startRenewer(Duration.ofMinutes(5))) {
             await().atMost(Duration.ofSeconds(60)).until(() -> requestCount.get() > 2);
             assertThat(renewer.heldIncarnation()).isEqualTo(INCARNATION);
@@ -70,7 +70,7 @@ class LeaseRenewerTest {
 
     @Test
     void requestRateStaysBoundedWhileServerIsSuspect() {
-        cannedReply = CompletableFuture.completedFuture(Verdict.DOUBTED);
+        cannedReply = CompletableFuture.completedFuture(Verdict.SUSPECTED);
         long startNanos = System.nanoTime();
         try (var renewer = startRenewer(Duration.ofMillis(50))) {
             await().atMost(Duration.ofSeconds(60)).until(() -> requestCount.get() > 40);

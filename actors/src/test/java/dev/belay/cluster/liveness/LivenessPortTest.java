@@ -42,7 +42,7 @@ class LivenessPortTest {
 
     /**
      * The results of connecting to the node's own port and to the port of its replicas (VM
-     * processes). If the node replies, the replica port is not probed and counts as SILENT.
+     * processes). If the node replies, the replica port is not probed and counts as NO_RESPONSE.
      */
     record ProbeResult(ConnectResult node, ConnectResult replicas) {}
 
@@ -89,9 +89,9 @@ class LivenessPortTest {
     private void assertProbeReportsSilent(int clusterPort, int nodePort, int replicaPort) {
         var stopProbe = startProbe(clusterPort, nodePort, replicaPort);
         try {
-            awaitProbeResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
+            awaitProbeResult(new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
             assertThat(results)
-                    .containsOnly(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
+                    .containsOnly(new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
         } finally {
             stopProbe.run();
         }
@@ -149,7 +149,7 @@ class LivenessPortTest {
         try {
             awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.REFUSED));
             try (var _ = openLivenessPort(ALPHA, port)) {
-                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
             }
         } finally {
             stopProbe.run();
@@ -162,7 +162,7 @@ class LivenessPortTest {
         try (var replicaSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
             var stopProbe = startProbe(closedPort, closedPort, replicaSocket.getLocalPort());
             try {
-                awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.ANSWERED));
+                awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.RESPONDED));
             } finally {
                 stopProbe.run();
             }
@@ -185,7 +185,7 @@ class LivenessPortTest {
             var stopProbe =
                     startProbe(node.getLocalPort(), node.getLocalPort(), watchdog.getLocalPort());
             try {
-                var onlyNodeHangs = new ProbeResult(ConnectResult.SILENT, ConnectResult.ANSWERED);
+                var onlyNodeHangs = new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED);
                 await().atMost(20, TimeUnit.SECONDS)
                         .pollInterval(Duration.ofMillis(1))
                         .until(() -> {
@@ -193,7 +193,7 @@ class LivenessPortTest {
                             return results.contains(onlyNodeHangs);
                         });
                 // From now on, only the kernel accepts connections.
-                awaitProbeResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
             } finally {
                 stopProbe.run();
             }
@@ -268,14 +268,14 @@ class LivenessPortTest {
             livenessPort.setRemovalListener(notifiedUids::add);
             var stopProbe = startProbe(closedPort, livenessPort.port(), closedPort);
             try {
-                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
                 assertThat(notifiedUids).isEmpty();
                 removedUid = Optional.of(Long.MIN_VALUE);
                 await().atMost(20, TimeUnit.SECONDS)
                         .until(() -> notifiedUids.contains(Long.MIN_VALUE));
-                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
                 removedUid = Optional.empty();
-                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
             } finally {
                 stopProbe.run();
             }

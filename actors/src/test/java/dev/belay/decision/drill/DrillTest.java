@@ -25,8 +25,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests failover drills. A drill isolates a server (stage {@code CUT}), waits for it to rejoin
- * ({@code RETURNING}) and then ends ({@code BACK}). It compares what happened to each VM with a
+ * Tests failover drills. A drill isolates a server, waits for it to rejoin and then ends. It compares what happened to each VM with a
  * forecast made before the drill.
  *
  * <p>The two flags of {@link Drill#update} are {@code isReconnected} and {@code isTimedOut}.
@@ -66,7 +65,6 @@ class DrillTest {
                 HEALTHY_CLUSTER.forecastLossOf(ALPHA), HEALTHY_CLUSTER.build().vms(), NOW);
     }
 
-    /** RUNS_ON means that the VM kept running, and BOOTS that it was restarted. */
     @Test
     void recordsOutcomeOfEachAffectedVm() {
         var drill =
@@ -80,11 +78,11 @@ class DrillTest {
                         result -> result.measurement().orElseThrow().outcome(),
                         result -> result.measurement().orElseThrow().server().orElse(ALPHA))
                 .containsExactly(
-                        tuple("shop", Outcome.RUNS_ON, BETA),
+                        tuple("shop", Outcome.KEEPS_RUNNING, BETA),
                         tuple("twin", Outcome.TAKEN_OVER, GAMMA),
-                        tuple("web", Outcome.BOOTS, BETA));
+                        tuple("web", Outcome.RESTARTS, BETA));
         assertThat(drill.matchesForecast()).isTrue();
-        assertThat(drill.stage()).isEqualTo(Stage.CUT);
+        assertThat(drill.stage()).isEqualTo(Stage.ISOLATED);
     }
 
     @Test
@@ -93,10 +91,10 @@ class DrillTest {
                 startDrill()
                         .update(FAILED_OVER_CLUSTER.build(), false, false)
                         .update(FAILED_OVER_CLUSTER.build(), true, false);
-        assertThat(awaitingRejoin.stage()).isEqualTo(Stage.RETURNING);
+        assertThat(awaitingRejoin.stage()).isEqualTo(Stage.REJOINING);
 
         assertThat(awaitingRejoin.update(HEALTHY_CLUSTER.build(), true, false).stage())
-                .isEqualTo(Stage.BACK);
+                .isEqualTo(Stage.REJOINED);
         assertThat(awaitingRejoin.update(HEALTHY_CLUSTER.build(), true, false).summary())
                 .contains("went as predicted");
         assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).summary())
@@ -131,7 +129,7 @@ class DrillTest {
                         .update(HEALTHY_CLUSTER.build(), false, false)
                         .update(HEALTHY_CLUSTER.build(), true, false);
 
-        assertThat(drill.stage()).isEqualTo(Stage.BACK);
+        assertThat(drill.stage()).isEqualTo(Stage.REJOINED);
         assertThat(drill.matchesForecast()).isFalse();
         assertThat(drill.summary()).contains("alpha", "not tested");
     }

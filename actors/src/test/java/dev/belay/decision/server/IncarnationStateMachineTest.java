@@ -13,7 +13,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ServerSideInvariants;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.server.IncarnationCommand.HoldLease;
+import dev.belay.decision.server.IncarnationCommand.SetLeaseRenewal;
 import dev.belay.decision.server.IncarnationCommand.Join;
 import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.Persist;
@@ -34,8 +34,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Tests how a server joins and leaves the cluster. Each admission gives the server a new
  * incarnation (generation number). Before that, the server must clean up, that is, kill the VMs of
  * the previous incarnation. A restarted node process begins by reattaching to any running VMs.
- * During a shutdown, the server signs off: it reports that its VMs have stopped. {@code
- * HoldLease(NONE)} stops lease renewal.
+ * During a shutdown, the server signs off: it reports that its VMs have stopped.
  *
  * <p>The boolean arguments are:
  *
@@ -63,7 +62,7 @@ class IncarnationStateMachineTest {
                         Transition.of(
                                 new Serving(INCARNATION_2),
                                 new Persist(INCARNATION_2, false),
-                                new HoldLease(INCARNATION_2)));
+                                new SetLeaseRenewal(INCARNATION_2)));
     }
 
     @Test
@@ -74,7 +73,7 @@ class IncarnationStateMachineTest {
                         new IncarnationInput.CleanUp(INCARNATION_2, true));
         assertThat(cleaning.commands())
                 .containsExactly(
-                        new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+                        SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
         assertThat(decide(cleaning.state(), new IncarnationInput.CleanupCompleted()))
                 .isEqualTo(
                         Transition.of(
@@ -349,7 +348,7 @@ class IncarnationStateMachineTest {
         var finalCleanup = decide(leaving.state(), new IncarnationInput.GuestsShutDown());
         assertThat(finalCleanup.commands())
                 .containsExactly(
-                        new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+                        SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
 
         var signedOff = decide(finalCleanup.state(), new IncarnationInput.CleanupCompleted());
         assertThat(signedOff.commands())
@@ -385,7 +384,7 @@ class IncarnationStateMachineTest {
         var failed = decide(finalCleanup.state(), new IncarnationInput.CleanupFailed());
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
                 .containsExactly(
-                        new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+                        SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
         assertThat(
                         decide(new Joining(INCARNATION_2, true), new IncarnationInput.Leave())
                                 .commands())

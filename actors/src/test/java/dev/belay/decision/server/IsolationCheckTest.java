@@ -1,8 +1,8 @@
 package dev.belay.decision.server;
 
-import static dev.belay.decision.server.ServerLiveness.ConnectResult.ANSWERED;
+import static dev.belay.decision.server.ServerLiveness.ConnectResult.RESPONDED;
 import static dev.belay.decision.server.ServerLiveness.ConnectResult.REFUSED;
-import static dev.belay.decision.server.ServerLiveness.ConnectResult.SILENT;
+import static dev.belay.decision.server.ServerLiveness.ConnectResult.NO_RESPONSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -12,8 +12,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests how a node detects that it is cut off from all other servers. The first argument of {@code
- * isIsolated} is whether the node has a quorum. Each server is probed on two ports, and {@code
- * SILENT} means that a probe timed out.
+ * isIsolated} is whether the node has a quorum. Each server is probed on two ports.
  */
 class IsolationCheckTest {
     private static final ServerLiveness.Moment NOW =
@@ -21,12 +20,12 @@ class IsolationCheckTest {
     private static final ServerLiveness HEALTHY_SERVER =
             ServerLiveness.initial(NOW).withHeartbeatStatus(true, NOW);
     private static final ServerLiveness UNREACHABLE_SERVER =
-            HEALTHY_SERVER.withProbeResults(SILENT, SILENT, NOW).withHeartbeatStatus(false, NOW);
+            HEALTHY_SERVER.withProbeResults(NO_RESPONSE, NO_RESPONSE, NOW).withHeartbeatStatus(false, NOW);
 
     @Test
     void detectsIsolationBeforeAllHeartbeatsTimeOut() {
         var servers =
-                List.of(UNREACHABLE_SERVER, HEALTHY_SERVER.withProbeResults(SILENT, SILENT, NOW));
+                List.of(UNREACHABLE_SERVER, HEALTHY_SERVER.withProbeResults(NO_RESPONSE, NO_RESPONSE, NOW));
 
         assertThat(IsolationCheck.isIsolated(false, servers)).isTrue();
         assertThat(IsolationCheck.isIsolated(true, servers)).isFalse();
@@ -34,8 +33,8 @@ class IsolationCheckTest {
 
     @Test
     void anyProbeResponseRulesOutIsolation() {
-        for (var result : List.of(ANSWERED, REFUSED)) {
-            var respondingServer = HEALTHY_SERVER.withProbeResults(result, SILENT, NOW);
+        for (var result : List.of(RESPONDED, REFUSED)) {
+            var respondingServer = HEALTHY_SERVER.withProbeResults(result, NO_RESPONSE, NOW);
 
             assertThat(
                             IsolationCheck.isIsolated(

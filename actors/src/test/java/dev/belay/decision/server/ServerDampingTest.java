@@ -71,7 +71,7 @@ class ServerDampingTest {
                 serverCount,
                 true,
                 false,
-                ServerInput.FencingMode.AT_ONCE,
+                ServerInput.FencingMode.IMMEDIATE,
                 1);
     }
 
@@ -375,7 +375,7 @@ class ServerDampingTest {
                                         3,
                                         false,
                                         false,
-                                        ServerInput.FencingMode.AT_ONCE,
+                                        ServerInput.FencingMode.IMMEDIATE,
                                         1)))
                 .isInstanceOf(Ignored.class);
         submit(serverLost(INCARNATION_2, 1, 3));

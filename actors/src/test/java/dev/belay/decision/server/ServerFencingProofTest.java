@@ -39,8 +39,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests fencing proofs and the storage of a server's status reports. A server gets a new
- * incarnation at each admission. A fencing proof shows that one incarnation no longer runs any VM;
- * the kind PERSON is an operator's confirmation. The server under test is in incarnation 2, with
+ * incarnation at each admission. A fencing proof shows that one incarnation no longer runs any VM. The server under test is in incarnation 2, with
  * the boot ID "boot-b".
  */
 class ServerFencingProofTest {
@@ -92,7 +91,7 @@ class ServerFencingProofTest {
                                     NOW,
                                     INCARNATION_2,
                                     new FencingProof(
-                                            FencingProof.Kind.PERSON,
+                                            FencingProof.Kind.OPERATOR,
                                             "an operator confirmed that the server is powered off",
                                             NOW)));
         }
@@ -113,7 +112,7 @@ class ServerFencingProofTest {
         }
 
         @ParameterizedTest
-        @EnumSource(names = {"AGENT", "PERSON"})
+        @EnumSource(names = {"AGENT", "OPERATOR"})
         void ignoresSecondPowerOffConfirmation(FencingProof.Kind kind) {
             assertThat(decide(fencedBy(kind), AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
             assertThat(decide(fencedBy(kind), OPERATOR_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
@@ -121,7 +120,7 @@ class ServerFencingProofTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"AGENT,fence agent", "PERSON,operator"})
+    @CsvSource({"AGENT,fence agent", "OPERATOR,operator"})
     void voidsPowerOffProofOnJoinRequest(FencingProof.Kind kind, String confirmedBy) {
         assertThat(
                         decideAccepted(fencedBy(kind), joinRequest("boot-b", INCARNATION_2, false))
@@ -168,7 +167,7 @@ class ServerFencingProofTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"boot-b,CLEANED", "boot-c,REBOOTED"})
+    @CsvSource({"boot-b,VMS_TERMINATED", "boot-c,REBOOTED"})
     void rejoinAfterCleanupProvesFencingOfPreviousIncarnation(
             String bootId, FencingProof.Kind kind) {
         var decision = decideAccepted(LIVE, joinRequest(bootId, INCARNATION_2, true));

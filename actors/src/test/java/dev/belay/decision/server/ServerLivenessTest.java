@@ -21,7 +21,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Tests when a server is declared lost, based on cluster heartbeats and on probes of two ports. The
  * server's node process listens on one port, and the watchdogs of its VMs listen on the other.
- * SILENT means no response.
  */
 class ServerLivenessTest {
     /**
@@ -40,7 +39,7 @@ class ServerLivenessTest {
         static Timeline ofHealthyServer() {
             return new Timeline()
                     .setHeartbeats(0, true)
-                    .probe(0, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                    .probe(0, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
         }
 
         Timeline setHeartbeats(long at, boolean hasHeartbeats) {
@@ -140,7 +139,7 @@ class ServerLivenessTest {
     class WhenOnlyNodeProcessIsDown {
         @Test
         void getsRestartGracePeriod() {
-            for (var watchdogResult : List.of(ConnectResult.ANSWERED, ConnectResult.SILENT)) {
+            for (var watchdogResult : List.of(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)) {
                 var timeline =
                         Timeline.ofHealthyServer()
                                 .probeRepeatedly(1000, 4000, ConnectResult.REFUSED, watchdogResult)
@@ -160,7 +159,7 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
-                                    1000, 61_000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                                    1000, 61_000, ConnectResult.REFUSED, ConnectResult.RESPONDED)
                             .setHeartbeats(1800, false);
             assertThat(
                             timeline.liveness.evaluate(
@@ -177,10 +176,10 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
-                                    1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                                    1000, 2000, ConnectResult.REFUSED, ConnectResult.RESPONDED)
                             .setHeartbeats(1800, false)
                             .probeRepeatedly(
-                                    2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                                    2100, 16_000, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
             // The process gets 150 s to rejoin, because two nodes may need that long to reconnect
             // after a long partition.
             assertThat(timeline.verdictAt(152_100)).isEqualTo(Verdict.Wait.class);
@@ -196,10 +195,10 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
-                                    1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                                    1000, 2000, ConnectResult.REFUSED, ConnectResult.RESPONDED)
                             .setHeartbeats(1800, false)
-                            .probe(2100, ConnectResult.ANSWERED, ConnectResult.SILENT)
-                            .probe(2600, ConnectResult.SILENT, ConnectResult.SILENT);
+                            .probe(2100, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)
+                            .probe(2600, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(5100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(5101)).isEqualTo(Verdict.Lost.class);
         }
@@ -208,8 +207,8 @@ class ServerLivenessTest {
         void crashLoopingProcessIsEventuallyLost() {
             var timeline = Timeline.ofHealthyServer().setHeartbeats(1000, false);
             for (long at = 1000; at < 16_000; at += 1000) {
-                timeline.probe(at, ConnectResult.ANSWERED, ConnectResult.SILENT);
-                timeline.probe(at + 500, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+                timeline.probe(at, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
+                timeline.probe(at + 500, ConnectResult.REFUSED, ConnectResult.RESPONDED);
             }
             assertThat(timeline.verdictAt(16_000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(16_001)).isEqualTo(Verdict.Lost.class);
@@ -225,10 +224,10 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .setHeartbeats(1000, false)
                             .probeRepeatedly(
-                                    1000, 40_000, ConnectResult.ANSWERED, ConnectResult.SILENT)
-                            .probe(40_100, ConnectResult.SILENT, ConnectResult.SILENT);
+                                    1000, 40_000, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)
+                            .probe(40_100, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(40_100)).isEqualTo(Verdict.Wait.class);
-            timeline.probeRepeatedly(40_200, 42_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            timeline.probeRepeatedly(40_200, 42_000, ConnectResult.REFUSED, ConnectResult.RESPONDED);
             assertThat(timeline.verdictAt(42_700)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(42_701)).isEqualTo(Verdict.Lost.class);
         }
@@ -238,8 +237,8 @@ class ServerLivenessTest {
             var timeline = Timeline.ofHealthyServer().setHeartbeats(1000, false);
             for (long at = 1000; at < 200_000; at += 40_000) {
                 timeline.probeRepeatedly(
-                        at, at + 39_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
-                timeline.probe(at + 39_100, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+                        at, at + 39_000, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
+                timeline.probe(at + 39_100, ConnectResult.REFUSED, ConnectResult.RESPONDED);
                 assertThat(timeline.verdictAt(at + 39_100))
                         .isEqualTo(at < 160_000 ? Verdict.Wait.class : Verdict.Lost.class);
             }
@@ -251,10 +250,10 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .setHeartbeats(1000, false)
                             .probeRepeatedly(
-                                    1000, 3000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
-                            .probe(3100, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                                    1000, 3000, ConnectResult.REFUSED, ConnectResult.RESPONDED)
+                            .probe(3100, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)
                             .probeRepeatedly(
-                                    3200, 4000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+                                    3200, 4000, ConnectResult.REFUSED, ConnectResult.RESPONDED);
             assertThat(timeline.verdictAt(4000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(5701)).isEqualTo(Verdict.Lost.class);
         }
@@ -264,7 +263,7 @@ class ServerLivenessTest {
     class WhenOnlyNodeProcessHangs {
         private final Timeline timeline =
                 Timeline.ofHealthyServer()
-                        .probeRepeatedly(1000, 3000, ConnectResult.SILENT, ConnectResult.ANSWERED)
+                        .probeRepeatedly(1000, 3000, ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED)
                         .setHeartbeats(1800, false);
 
         @Test
@@ -277,7 +276,7 @@ class ServerLivenessTest {
 
         @Test
         void gracePeriodEndsWhenWatchdogsGoSilent() {
-            timeline.probe(3100, ConnectResult.SILENT, ConnectResult.SILENT);
+            timeline.probe(3100, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(3100)).isEqualTo(Verdict.Lost.class);
             assertThat(timeline.liveness.silenceDuration(Duration.ofMillis(3200))).hasMillis(100);
         }
@@ -285,16 +284,16 @@ class ServerLivenessTest {
         /** The cluster evicts a hung node, which therefore restarts when it recovers. */
         @Test
         void recoveredProcessGetsTimeToRestart() {
-            timeline.probe(4200, ConnectResult.ANSWERED, ConnectResult.SILENT)
-                    .probeRepeatedly(4300, 6800, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            timeline.probe(4200, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)
+                    .probeRepeatedly(4300, 6800, ConnectResult.REFUSED, ConnectResult.RESPONDED);
             assertThat(timeline.verdictAt(6800)).isEqualTo(Verdict.Wait.class);
         }
 
         @Test
         void processThatKeepsHangingIsEventuallyLost() {
             for (long at = 4000; at < 19_000; at += 1000) {
-                timeline.probe(at, ConnectResult.ANSWERED, ConnectResult.SILENT);
-                timeline.probe(at + 500, ConnectResult.SILENT, ConnectResult.ANSWERED);
+                timeline.probe(at, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
+                timeline.probe(at + 500, ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED);
             }
             assertThat(timeline.verdictAt(19_000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(19_001)).isEqualTo(Verdict.Lost.class);
@@ -307,7 +306,7 @@ class ServerLivenessTest {
         void isLostShortlyAfterHeartbeatsStop() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .probeRepeatedly(1000, 3000, ConnectResult.SILENT, ConnectResult.SILENT)
+                            .probeRepeatedly(1000, 3000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE)
                             .setHeartbeats(1800, false);
             assertThat(timeline.verdictAt(2100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(2101)).isEqualTo(Verdict.Lost.class);
@@ -323,7 +322,7 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .setHeartbeats(1000, false)
                             .probeRepeatedly(
-                                    1000, 9000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                                    1000, 9000, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(9000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.liveness.unresponsiveSince()).isEmpty();
         }
@@ -333,7 +332,7 @@ class ServerLivenessTest {
             var timeline =
                     new Timeline()
                             .setHeartbeats(0, false)
-                            .probeRepeatedly(0, 3000, ConnectResult.SILENT, ConnectResult.SILENT);
+                            .probeRepeatedly(0, 3000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Wait.class);
             timeline.liveness = timeline.liveness.markedAsSeenUp();
             assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Lost.class);
@@ -358,16 +357,16 @@ class ServerLivenessTest {
         var timeline =
                 Timeline.ofHealthyServer()
                         .setHeartbeats(1000, false)
-                        .probeRepeatedly(1000, 60_000, ConnectResult.SILENT, ConnectResult.SILENT);
+                        .probeRepeatedly(1000, 60_000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
         assertThat(timeline.verdictAt(60_000)).isEqualTo(Verdict.Lost.class);
-        timeline.probe(60_100, ConnectResult.ANSWERED, ConnectResult.SILENT);
+        timeline.probe(60_100, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
         assertThat(timeline.verdictAt(60_100)).isEqualTo(Verdict.Wait.class);
 
         // The node is notified that it was removed from the cluster, and restarts.
-        timeline.probeRepeatedly(60_500, 62_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+        timeline.probeRepeatedly(60_500, 62_000, ConnectResult.REFUSED, ConnectResult.RESPONDED);
         assertThat(timeline.verdictAt(62_000)).isEqualTo(Verdict.Wait.class);
-        timeline.probeRepeatedly(62_100, 75_100, ConnectResult.ANSWERED, ConnectResult.SILENT)
-                .probe(75_100, ConnectResult.SILENT, ConnectResult.SILENT);
+        timeline.probeRepeatedly(62_100, 75_100, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)
+                .probe(75_100, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
         assertThat(timeline.verdictAt(77_600))
                 .as("one slow reply does not mean the server is lost")
                 .isEqualTo(Verdict.Wait.class);
@@ -400,7 +399,7 @@ class ServerLivenessTest {
         var timeline = wasUp ? Timeline.ofHealthyServer() : new Timeline();
         timeline.setHeartbeats(1000, hasHeartbeats).probe(1000, nodeResult, watchdogResult);
         assertThat(timeline.verdictAt(1000)).isNotEqualTo(Verdict.Lost.class);
-        long end = nodeResult == ConnectResult.ANSWERED ? 151_001 : 16_001;
+        long end = nodeResult == ConnectResult.RESPONDED ? 151_001 : 16_001;
         timeline.probe(end, nodeResult, watchdogResult);
         if (!hasHeartbeats) {
             assertThat(timeline.verdictAt(end)).isEqualTo(Verdict.Lost.class);

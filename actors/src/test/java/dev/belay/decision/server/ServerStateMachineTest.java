@@ -106,7 +106,7 @@ public class ServerStateMachineTest {
                 totalServers,
                 true,
                 false,
-                ServerInput.FencingMode.AT_ONCE,
+                ServerInput.FencingMode.IMMEDIATE,
                 1);
     }
 
@@ -652,7 +652,7 @@ public class ServerStateMachineTest {
                         Fenced.class,
                         signedOff -> {
                             assertThat(signedOff.proof().kind())
-                                    .isEqualTo(FencingProof.Kind.CLEANED);
+                                    .isEqualTo(FencingProof.Kind.VMS_TERMINATED);
                             assertThat(signedOff.failures())
                                     .as("a graceful shutdown is not a failure")
                                     .isEqualTo(FailureHistory.NONE);

@@ -103,9 +103,9 @@ class ServerSuspicionTest {
 
     @Test
     void serverKnownToBeDeadIsFencedImmediately() {
-        assertThat(stateAfter(LIVE, lostInput(1, true, false, FencingMode.AT_ONCE, 7)))
+        assertThat(stateAfter(LIVE, lostInput(1, true, false, FencingMode.IMMEDIATE, 7)))
                 .isInstanceOf(Fencing.class);
-        assertThat(stateAfter(SUSPECT, lostInput(1, true, false, FencingMode.AT_ONCE, 9)))
+        assertThat(stateAfter(SUSPECT, lostInput(1, true, false, FencingMode.IMMEDIATE, 9)))
                 .isInstanceOf(Fencing.class);
     }
 
@@ -160,7 +160,7 @@ class ServerSuspicionTest {
     @Test
     void ignoresLeaseExpiryOfEarlierSuspicion() {
         assertThat(decide(SUSPECT, leaseExpired(6, Optional.of(LOST)))).isInstanceOf(Ignored.class);
-        var fencing = stateAfter(LIVE, lostInput(1, true, false, FencingMode.AT_ONCE, 9));
+        var fencing = stateAfter(LIVE, lostInput(1, true, false, FencingMode.IMMEDIATE, 9));
         assertThat(decide(fencing, leaseExpired(7, Optional.of(LOST)))).isInstanceOf(Ignored.class);
     }
 
@@ -177,7 +177,7 @@ class ServerSuspicionTest {
                     .isEqualTo(LIVE);
         }
         var suspended =
-                (Live) stateAfter(SUSPECT, lostInput(2, true, false, FencingMode.AT_ONCE, 8));
+                (Live) stateAfter(SUSPECT, lostInput(2, true, false, FencingMode.IMMEDIATE, 8));
         assertThat(suspended.fencingSuspension()).isPresent();
     }
 

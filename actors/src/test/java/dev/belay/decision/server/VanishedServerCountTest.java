@@ -88,7 +88,7 @@ class VanishedServerCountTest {
         var flapping = afterOutage(75, 85);
         for (int second = 86; second < 100; second += 2) {
             flapping = withProbeResult(flapping, ConnectResult.REFUSED, second);
-            flapping = withProbeResult(flapping, ConnectResult.ANSWERED, second + 1);
+            flapping = withProbeResult(flapping, ConnectResult.RESPONDED, second + 1);
         }
         assertThat(countWithBeta(flapping)).isEqualTo(new VanishedServerCount(1, 3));
     }
@@ -109,7 +109,7 @@ class VanishedServerCountTest {
      */
     @Test
     void serverThatKeptRespondingToProbesDoesNotCount() {
-        var responding = withProbeResult(HEALTHY, ConnectResult.ANSWERED, 2);
+        var responding = withProbeResult(HEALTHY, ConnectResult.RESPONDED, 2);
 
         assertThat(
                         countWithBeta(
@@ -143,14 +143,14 @@ class VanishedServerCountTest {
      */
     private static ServerLiveness afterOutage(int lossSecond, int returnSecond) {
         return withProbeResult(
-                withProbeResult(lostAt(lossSecond), ConnectResult.SILENT, lossSecond),
-                ConnectResult.ANSWERED,
+                withProbeResult(lostAt(lossSecond), ConnectResult.NO_RESPONSE, lossSecond),
+                ConnectResult.RESPONDED,
                 returnSecond);
     }
 
     private static ServerLiveness withProbeResult(
             ServerLiveness liveness, ConnectResult result, int second) {
-        return liveness.withProbeResults(result, ConnectResult.SILENT, at(second));
+        return liveness.withProbeResults(result, ConnectResult.NO_RESPONSE, at(second));
     }
 
     @Test

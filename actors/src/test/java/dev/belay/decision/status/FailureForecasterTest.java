@@ -15,8 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests the forecast of what would happen to each VM if a server failed. A VM may keep running
- * where it is ({@code RUNS_ON}), continue on its secondary ({@code TAKEN_OVER}), restart elsewhere
- * ({@code BOOTS}), be paused ({@code STANDS_STILL}) or stay down.
+ * where it is, continue on its secondary, restart elsewhere, be paused or stay down.
  */
 class FailureForecasterTest {
     private static final ObservedClusterBuilder CLUSTER =
@@ -39,15 +38,15 @@ class FailureForecasterTest {
                         VmForecast::outcome,
                         vmForecast -> vmForecast.server().orElse(ALPHA))
                 .containsExactly(
-                        tuple("shop", Outcome.RUNS_ON, BETA),
+                        tuple("shop", Outcome.KEEPS_RUNNING, BETA),
                         tuple("twin", Outcome.TAKEN_OVER, GAMMA),
-                        tuple("web", Outcome.BOOTS, BETA));
+                        tuple("web", Outcome.RESTARTS, BETA));
     }
 
     @Test
     void predictsWhereRedundancyIsRestoredAfterFailover() {
         assertThat(CLUSTER.forecastLossOf(ALPHA).vmForecasts())
-                .filteredOn(vmForecast -> vmForecast.outcome() != Outcome.RUNS_ON)
+                .filteredOn(vmForecast -> vmForecast.outcome() != Outcome.KEEPS_RUNNING)
                 .allSatisfy(vmForecast -> assertThat(vmForecast.secondCopyServer()).isPresent());
     }
 
@@ -81,7 +80,7 @@ class FailureForecasterTest {
         assertThat(forecast.vmForecasts())
                 .singleElement()
                 .satisfies(vmForecast ->
-                        assertThat(vmForecast.outcome()).isEqualTo(Outcome.STANDS_STILL));
+                        assertThat(vmForecast.outcome()).isEqualTo(Outcome.PAUSES));
     }
 
     /**

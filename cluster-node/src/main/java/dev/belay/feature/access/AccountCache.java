@@ -84,7 +84,7 @@ public final class AccountCache implements AccountStore {
 
     @Override
     public boolean isLoaded() {
-        return node.isCaughtUp().getAsBoolean() || !clusterSupportsAccounts();
+        return node.isStartupReplayDone().getAsBoolean() || !clusterSupportsAccounts();
     }
 
     @Override

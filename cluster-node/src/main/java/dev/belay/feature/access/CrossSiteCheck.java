@@ -18,8 +18,7 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * Rejects requests that a browser sends on behalf of another site, with the code {@code
- * FOREIGN_PAGE}. Otherwise any web page in a local browser could stop VMs, because some nodes
+ * Rejects requests that a browser sends on behalf of another site. Otherwise any web page in a local browser could stop VMs, because some nodes
  * accept loopback requests without a token.
  *
  * <p>The {@code Origin} check detects a foreign page that sends a command to this node's address.
@@ -74,7 +73,7 @@ final class CrossSiteCheck {
 
     private static Problem unknownHostProblem(String host) {
         return new Problem(
-                Code.FOREIGN_PAGE,
+                Code.CROSS_SITE_REQUEST,
                 "Host '%s' is not a known node name or address, so the request was blocked as possible DNS rebinding. Nothing was changed."
                         .formatted(FieldReader.toDisplayText(host, MAX_DISPLAY_LENGTH)),
                 "Use the node's IP address, or send the token. To allow this name, add it to the node's line in /etc/hosts and restart the node.");
@@ -82,7 +81,7 @@ final class CrossSiteCheck {
 
     private static Problem crossOriginProblem(String origin) {
         return new Problem(
-                Code.FOREIGN_PAGE,
+                Code.CROSS_SITE_REQUEST,
                 "Cross-origin request from '%s' was blocked. Nothing was changed."
                         .formatted(FieldReader.toDisplayText(origin, MAX_DISPLAY_LENGTH)),
                 "If this is your site, send the request from its backend, without an Origin header.");

@@ -42,7 +42,7 @@ public final class AdoptionFeature {
                 () -> {
                     // Skip the update while this node's view of the cluster is stale. A newly
                     // adopted VM could be missing from that view, and would be treated as released.
-                    if (node.isCaughtUp().getAsBoolean() && node.reader().isCaughtUp()) {
+                    if (node.reader().isCaughtUp()) {
                         sync.run();
                     }
                 });

@@ -39,7 +39,7 @@ public final class BackupFeature {
                         node.entities(),
                         history.owners(),
                         node.settings().self().name());
-        var removalGuard = new ClusterRemovalGuard(node.reader(), node.entities());
+        var removalGuard = new LockingBackupRemovalGuard(node.reader(), node.entities());
         node.inspector().ifPresent(inspector -> inspector.backups().setRemovalGuard(removalGuard));
         return new Feature(
                 api -> resources(api, backupStarter, history, snapshotRecorder),

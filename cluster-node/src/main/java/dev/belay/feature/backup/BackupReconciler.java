@@ -56,7 +56,6 @@ final class BackupReconciler {
 
     private void reconcile() {
         if (node.reader().clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
-                || !node.isCaughtUp().getAsBoolean()
                 || !node.reader().isCaughtUp()) {
             return;
         }

@@ -37,7 +37,7 @@ record FileSystemFreeze(
 
     /**
      * Starts the backup while the file systems are frozen. Opening a stream to {@link
-     * GuestEndpoint#FILES} freezes them.
+     * GuestEndpoint#FILE_SYSTEM_FREEZE} freezes them.
      *
      * @param startBackup must block until the backup has captured its view of the disks
      */
@@ -60,7 +60,7 @@ record FileSystemFreeze(
         Reply<RemoteStreams> freezeReply;
         try {
             freezeReply =
-                    HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILES), timeout);
+                    HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILE_SYSTEM_FREEZE), timeout);
         } catch (RuntimeException _) {
             freezeReply = Reply.conflict("the guest agent did not respond in time");
         }

@@ -116,9 +116,9 @@ final class DrillScheduler {
         return tryCommit(
                 new DrillPlanInput.RecordDrillResult(
                         drill.server(),
-                        // OTHERWISE means that the VMs did not behave as forecast. A server's
+                        // A server's
                         // failure to rejoin is reported separately.
-                        drill.vmsMatchedForecast() ? Verdict.AS_FORECAST : Verdict.OTHERWISE,
+                        drill.vmsMatchedForecast() ? Verdict.MATCHED_FORECAST : Verdict.DIFFERED_FROM_FORECAST,
                         drill.summary()));
     }
 

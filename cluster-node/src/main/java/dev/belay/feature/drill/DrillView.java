@@ -17,7 +17,7 @@ import java.util.Optional;
  *
  * @param stage empty if this node has started no drill on the server
  * @param matchedForecast empty until the drill has finished
- * @param secondsLeft present only while the server is isolated (stage {@code CUT})
+ * @param secondsLeft present only while the server is isolated
  */
 public record DrillView(
         ServerName server,
@@ -47,7 +47,7 @@ public record DrillView(
                                                                         DrillActor
                                                                                 .ISOLATION_DURATION))
                                                 .toSeconds()))
-                        .filter(_ -> drill.stage() == Drill.Stage.CUT),
+                        .filter(_ -> drill.stage() == Drill.Stage.ISOLATED),
                 drill.vmResults().stream()
                         .map(result ->
                                 new VmResultView(

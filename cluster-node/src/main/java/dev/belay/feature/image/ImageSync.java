@@ -44,7 +44,7 @@ final class ImageSync {
 
     void reconcile() throws InterruptedException {
         // Until this node has read the cluster log, all images would appear unused.
-        if (!node.isCaughtUp().getAsBoolean()) {
+        if (!node.isStartupReplayDone().getAsBoolean()) {
             return;
         }
         try {

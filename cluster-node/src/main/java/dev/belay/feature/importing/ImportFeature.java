@@ -38,7 +38,7 @@ public final class ImportFeature {
     private static void deleteUnneededFiles(NodeContext node, ImportStagingArea staging) {
         // Delete files only if this node's VM list is up to date. A stale list could omit a VM that
         // needs the files.
-        if (node.isCaughtUp().getAsBoolean() && node.reader().isCaughtUp()) {
+        if (node.reader().isCaughtUp()) {
             staging.deleteUnneededDirectories(
                     () ->
                             node.reader().vms().stream()

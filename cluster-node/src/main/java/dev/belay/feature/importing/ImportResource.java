@@ -154,7 +154,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                                             .withPlacement(onlyThisServer))
                             .toList());
         } catch (ProblemException e) {
-            if (e.problem().code() == Problem.Code.NO_SERVER_FITS) {
+            if (e.problem().code() == Problem.Code.NO_ELIGIBLE_SERVER) {
                 throw new ProblemException(
                         new Problem(
                                 e.problem().code(),

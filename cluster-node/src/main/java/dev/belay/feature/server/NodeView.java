@@ -243,8 +243,8 @@ public record NodeView(
             case LEASE -> "its lease expired, so no VM that can fail over is running on it";
             case AGENT -> "its fence agent powered it off";
             case REBOOTED -> "it rebooted, which stopped all its VMs";
-            case CLEANED -> "it terminated all its VMs";
-            case PERSON -> "an operator confirmed that it is powered off";
+            case VMS_TERMINATED -> "it terminated all its VMs";
+            case OPERATOR -> "an operator confirmed that it is powered off";
         };
     }
 }

@@ -26,7 +26,7 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Serves a guest's screen, serial console, screenshots (PICTURE) and IP addresses. The screen and
+ * Serves a guest's screen, serial console, screenshots and IP addresses. The screen and
  * console work even without a guest network.
  */
 record GuestResource(ApiContext api) implements Resource {
@@ -51,7 +51,7 @@ record GuestResource(ApiContext api) implements Resource {
 
     private HttpResponse takeScreenshot(String vm, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        var streams = openGuestStreams(vm, GuestEndpoint.PICTURE);
+        var streams = openGuestStreams(vm, GuestEndpoint.SCREENSHOT);
         return HttpResponse.create()
                 .addHeader(RawHeader.create("Cache-Control", "no-store"))
                 .withEntity(

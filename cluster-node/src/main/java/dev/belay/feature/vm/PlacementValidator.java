@@ -76,7 +76,7 @@ record PlacementValidator(ClusterReader reader) {
         var explanation = String.join(" ", formatGroupedByMessage(problemsByServer));
         throw new ProblemException(
                 new Problem(
-                        Code.NO_SERVER_FITS,
+                        Code.NO_ELIGIBLE_SERVER,
                         "VM '%s' cannot run on any %s. %s Nothing was changed."
                                 .formatted(
                                         spec.name(),

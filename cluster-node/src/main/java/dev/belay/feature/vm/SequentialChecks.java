@@ -34,7 +34,7 @@ final class SequentialChecks {
     }
 
     private static boolean isTimeout(Problem problem) {
-        return problem.code() == Problem.Code.NOT_ANSWERING
+        return problem.code() == Problem.Code.NOT_RESPONDING
                 || problem.detail().contains(VmQueries.NO_RESPONSE.problems().getFirst());
     }
 }

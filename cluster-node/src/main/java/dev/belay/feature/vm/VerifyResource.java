@@ -105,7 +105,7 @@ record VerifyResource(ApiContext api) implements Resource {
     static <T> T awaitServerReply(ReplicaId replicaId, CompletionStage<T> reply) {
         var timeoutProblem =
                 new Problem(
-                        Problem.Code.NOT_ANSWERING,
+                        Problem.Code.NOT_RESPONDING,
                         "Server %s, which has a copy of the disks of VM '%s', did not respond."
                                 .formatted(replicaId.server(), replicaId.vm()),
                         "Check it with 'belay server list', and try again when the VM is protected.");

@@ -166,7 +166,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                                 .toList();
         if (!isoProblems.isEmpty()) {
             throw new ProblemException(
-                    Code.NO_SERVER_FITS,
+                    Code.NO_ELIGIBLE_SERVER,
                     "Cannot insert the ISO on server %s, where the VM is running. %s Nothing was changed."
                             .formatted(server, String.join(" ", isoProblems)),
                     "Copy the ISO to the same path on each server, or add it as a cluster image: belay image add <file>");

@@ -192,7 +192,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
 
     /**
      * Opens a stream to the guest, on whichever server runs the VM. Opening {@link
-     * GuestEndpoint#FILES} freezes the guest's file systems, so it has a longer timeout.
+     * GuestEndpoint#FILE_SYSTEM_FREEZE} freezes the guest's file systems, so it has a longer timeout.
      */
     public CompletionStage<Reply<RemoteStreams>> openGuestStreams(
             Present state, GuestEndpoint endpoint) {
@@ -217,7 +217,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
                         replicaId.get().server(),
                         replyTo ->
                                 new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
-                        endpoint == GuestEndpoint.FILES
+                        endpoint == GuestEndpoint.FILE_SYSTEM_FREEZE
                                 ? state.spec().guestOs().freezeTimeout()
                                 : Duration.ZERO);
     }

@@ -115,7 +115,7 @@ public final class VmRestorer {
             submitCreateRequest(savedSpec);
             return Optional.empty();
         } catch (ProblemException e) {
-            if (!Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS)
+            if (!Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_ELIGIBLE_SERVER)
                             .contains(e.problem().code())
                     || !BackupDirectory.ejectIsos(savedSpec)) {
                 throw e;

@@ -37,8 +37,8 @@ import org.slf4j.LoggerFactory;
  * copies hold. If the primary has tracked the changes since then, a sync needs to transfer only
  * those changes.
  *
- * <p>A marker file records that a copy is incomplete (safety rule 18). {@code FILLING} means that a
- * sync into the copy has not finished. {@code OVERLAID} means that the latest writes are still in
+ * <p>A marker file records that a copy is incomplete (safety rule 18). {@code SYNC_INCOMPLETE} means that a
+ * sync into the copy has not finished. {@code UNMERGED_OVERLAY} means that the latest writes are still in
  * overlay files, which a lockstep secondary created. A marker can also record that no guest has
  * used the copies yet.
  *
@@ -146,7 +146,7 @@ public final class DiskCopyFiles {
             }
         }
         if (marker.isPresent()) {
-            if (marker.get().kind() == Marker.Kind.FILLING) {
+            if (marker.get().kind() == Marker.Kind.SYNC_INCOMPLETE) {
                 throw new HypervisorException(
                         "The disks of "
                                 + vm
@@ -255,7 +255,7 @@ public final class DiskCopyFiles {
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.ownsDirectory(vm, history)
                 || Files.exists(paths.rollbackFile(vm))
-                || marker.filter(current -> current.kind() != Marker.Kind.OVERLAID).isPresent()
+                || marker.filter(current -> current.kind() != Marker.Kind.UNMERGED_OVERLAY).isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
                     "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added or inherited disks appear there at the next start. See: belay vm disks %2$s"
@@ -367,7 +367,7 @@ public final class DiskCopyFiles {
         markers.writeMarker(
                 vm,
                 new Marker(
-                        Marker.Kind.FILLING, epoch, disks.stream().map(DiskSpec::name).toList()));
+                        Marker.Kind.SYNC_INCOMPLETE, epoch, disks.stream().map(DiskSpec::name).toList()));
         markers.clearResyncBase(vm);
         markers.clearUnusedDisks(vm);
         markers.clearRolledBack(vm);
@@ -444,7 +444,7 @@ public final class DiskCopyFiles {
     private void mergeOverlaysOfDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var names = disks.stream().map(DiskSpec::name).toList();
         var marker = markers.readMarker(vm);
-        if (marker.filter(current -> current.kind() == Marker.Kind.OVERLAID).isPresent()) {
+        if (marker.filter(current -> current.kind() == Marker.Kind.UNMERGED_OVERLAY).isPresent()) {
             for (var disk : marker.get().disks()) {
                 if (!names.contains(disk)) {
                     mergeOverlays(vm, disk, marker.get().epoch());
@@ -456,7 +456,7 @@ public final class DiskCopyFiles {
     /** Records that the sync has finished, so each copy now holds its whole disk. Thread-safe. */
     public void markSynced(VmName vm, Epoch epoch) throws IOException {
         synchronized (lockFor(vm)) {
-            if (markers.isMarked(vm, Marker.Kind.FILLING, epoch)) {
+            if (markers.isMarked(vm, Marker.Kind.SYNC_INCOMPLETE, epoch)) {
                 IntactDisks.delete(paths.directory(vm));
                 markers.recordResyncBase(vm, epoch);
                 markers.recordSyncedEpoch(vm, epoch);
@@ -470,7 +470,7 @@ public final class DiskCopyFiles {
     }
 
     public boolean isSyncing(VmName vm, Epoch epoch) throws IOException {
-        return markers.isMarked(vm, Marker.Kind.FILLING, epoch);
+        return markers.isMarked(vm, Marker.Kind.SYNC_INCOMPLETE, epoch);
     }
 
     /**
@@ -488,7 +488,7 @@ public final class DiskCopyFiles {
                 // Writing the marker also makes this deletion durable.
                 Files.deleteIfExists(paths.resyncBaseFile(vm));
                 markers.writeMarker(
-                        vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(allDisks)));
+                        vm, new Marker(Marker.Kind.UNMERGED_OVERLAY, epoch, List.copyOf(allDisks)));
             }
             return List.copyOf(allDisks);
         }
@@ -497,7 +497,7 @@ public final class DiskCopyFiles {
     private List<String> unmergedDisks(VmName vm, Epoch epoch) throws IOException {
         return markers.readMarker(vm)
                 .filter(current ->
-                        current.kind() == Marker.Kind.OVERLAID && current.epoch().equals(epoch))
+                        current.kind() == Marker.Kind.UNMERGED_OVERLAY && current.epoch().equals(epoch))
                 .map(Marker::disks)
                 .orElse(List.of());
     }
@@ -517,7 +517,7 @@ public final class DiskCopyFiles {
                 markers.removeMarker(vm);
             } else {
                 markers.writeMarker(
-                        vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(remaining)));
+                        vm, new Marker(Marker.Kind.UNMERGED_OVERLAY, epoch, List.copyOf(remaining)));
             }
         }
     }
@@ -526,7 +526,7 @@ public final class DiskCopyFiles {
 
     /** Deletes this epoch's overlays, unless they hold writes that still have to be merged. */
     public void discardOverlays(VmSpec spec, Epoch epoch) throws IOException {
-        if (!markers.isMarked(spec.name(), Marker.Kind.OVERLAID, epoch)) {
+        if (!markers.isMarked(spec.name(), Marker.Kind.UNMERGED_OVERLAY, epoch)) {
             for (var disk : mirroredDisks(spec)) {
                 Files.deleteIfExists(paths.activeOverlay(spec.name(), disk, epoch));
                 Files.deleteIfExists(paths.hiddenOverlay(spec.name(), disk, epoch));
@@ -611,7 +611,7 @@ public final class DiskCopyFiles {
     private void removeStaleOverlays(VmName vm) {
         try {
             if (markers.readMarker(vm)
-                    .filter(current -> current.kind() == Marker.Kind.OVERLAID)
+                    .filter(current -> current.kind() == Marker.Kind.UNMERGED_OVERLAY)
                     .isEmpty()) {
                 paths.removeOverlays(vm);
             }

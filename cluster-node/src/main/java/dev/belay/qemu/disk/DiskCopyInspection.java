@@ -43,7 +43,7 @@ public final class DiskCopyInspection {
         }
         // A start merges the overlays.
         var complete =
-                marker.filter(current -> current.kind() == Marker.Kind.OVERLAID).isPresent()
+                marker.filter(current -> current.kind() == Marker.Kind.UNMERGED_OVERLAY).isPresent()
                         ? existing
                         : IntactDisks.in(directory);
         if (complete.isEmpty()) {

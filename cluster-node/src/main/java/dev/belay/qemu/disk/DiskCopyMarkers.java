@@ -46,12 +46,14 @@ final class DiskCopyMarkers {
             /** The copies were created for a first start, and no guest has written to them. */
             UNUSED,
             /** The sync for this epoch is in progress or was interrupted. */
-            FILLING,
+            @WireName("FILLING")
+            SYNC_INCOMPLETE,
             /**
              * This server was the VM's lockstep secondary and took over from the primary. The
              * latest writes are in overlay files that have not been fully merged into the copies.
              */
-            OVERLAID
+            @WireName("OVERLAID")
+            UNMERGED_OVERLAY
         }
     }
 
@@ -252,7 +254,7 @@ final class DiskCopyMarkers {
 
     /**
      * Returns the epoch whose data the copies hold, or empty if the copies may have changed since
-     * that epoch. Call this before the {@code FILLING} marker is written.
+     * that epoch. Call this before the {@code SYNC_INCOMPLETE} marker is written.
      *
      * @param unflushedWritesTracked whether the primary can resend unflushed writes, which this
      *     server may have lost in a power failure
@@ -293,7 +295,7 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Undoes {@link #markRolledBack}. The caller must write the {@code FILLING} marker first, so
+     * Undoes {@link #markRolledBack}. The caller must write the {@code SYNC_INCOMPLETE} marker first, so
      * that the outdated copies never appear usable.
      */
     void clearRolledBack(VmName vm) throws IOException {

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * <p>Epochs (instance numbers) distinguish VMs with the same name: the first epoch recorded in a
  * directory identifies its owner.
  *
- * <p>A {@link Marker} file records that copies are incomplete, unused, or OVERLAID (their latest
+ * <p>A {@link Marker} file records that copies are incomplete, unused, or unmerged (their latest
  * writes are in overlay files).
  *
  * <p>All methods block.
@@ -201,7 +201,7 @@ final class FormerVmDisks {
      * suffix that describes the resulting state of the disks.
      */
     private String tryMergeOverlays(VmName vm, Optional<Marker> marker) throws IOException {
-        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)
+        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.UNMERGED_OVERLAY)
                 .isEmpty()) {
             paths.removeOverlays(vm);
             return marker.isEmpty() ? "" : "; they are incomplete copies";

@@ -41,7 +41,7 @@ public final class IntactDisks {
             return existing;
         }
         var file = directory.resolve(DiskCopyPaths.INTACT_DISKS_FILE);
-        if (marker.get().kind() != Marker.Kind.FILLING || !Files.exists(file)) {
+        if (marker.get().kind() != Marker.Kind.SYNC_INCOMPLETE || !Files.exists(file)) {
             return List.of();
         }
         var lines = new String(Files.readAllBytes(file), UTF_8).split("\0", 2)[0].lines().toList();

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps this server's libvirt domains consistent with the cluster's adopted VMs, which libvirt
  * launches under Belay's control. Each VM's domain is claimed (marked as managed by Belay),
- * defined, and then tested with a {@link TrialStart}. A domain is abandoned (removed from libvirt)
+ * defined, and then tested with a {@link TrialStart}. A domain is unclaimed and removed from libvirt
  * when its VM leaves the cluster. The methods block and are not thread-safe.
  */
 public final class DomainReconciler {
@@ -107,7 +107,7 @@ public final class DomainReconciler {
             var spec = adoptedVms.get().get(uuid);
             var problem =
                     spec == null
-                            ? libvirtError.or(() -> captureError(domain::abandon))
+                            ? libvirtError.or(() -> captureError(domain::unclaimAndRemove))
                             : captureError(() -> claimDefineAndTest(domain, spec));
             int consecutiveFailures =
                     lastAttempts.containsKey(uuid)

@@ -151,7 +151,7 @@ public final class LockedDomain implements AutoCloseable {
         return DomainClaim.DIRECTORY.resolve(uuid + "." + label + ".xml");
     }
 
-    /** Returns the definition that {@link #abandon} last removed from libvirt. */
+    /** Returns the definition that {@link #unclaimAndRemove} last removed from libvirt. */
     public Optional<DomainDefinition> removedDefinition() {
         return Optional.of(Virsh.readOrEmpty(savedDefinitionFile("removed")))
                 .filter(xml -> !xml.isEmpty())
@@ -185,7 +185,7 @@ public final class LockedDomain implements AutoCloseable {
      * disks are stale or in use elsewhere. It is therefore also removed from libvirt, unless it was
      * released manually.
      */
-    public void abandon() throws IOException {
+    public void unclaimAndRemove() throws IOException {
         var claim = DomainClaim.read(uuid);
         if (claim.isEmpty()) {
             return;

@@ -16,8 +16,7 @@ import org.slf4j.LoggerFactory;
  * Handles QEMU's events for a {@link PairMember}, and decides whether an I/O error was caused by
  * the peer or by a local disk.
  *
- * <p>A primary is in stage {@code RAISING} while it syncs its peer, and {@code LEADING} during
- * lockstep. If its local disk fails, its guest can continue by borrowing the mirror's disks.
+ * <p>If a primary's local disk fails, its guest can continue by borrowing the mirror's disks.
  */
 public final class PairEventHandler implements PairListener {
     private static final Logger log = LoggerFactory.getLogger(PairEventHandler.class);
@@ -75,7 +74,7 @@ public final class PairEventHandler implements PairListener {
                 if (name.equals("RESUME")) {
                     rewriterFlusher.flush();
                 }
-                if (member.state().stage() == PairState.Stage.LEADING) {
+                if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
                     member.checkpoints().onQmpEvent(name, System.nanoTime());
                 }
             }
@@ -133,7 +132,7 @@ public final class PairEventHandler implements PairListener {
                                             PairQmp.DEFAULT_TIMEOUT));
             return true;
         }
-        return stage == PairState.Stage.RAISING || tryHandleIoError();
+        return stage == PairState.Stage.SYNCING || tryHandleIoError();
     }
 
     /**

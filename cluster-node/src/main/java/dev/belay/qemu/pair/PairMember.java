@@ -38,14 +38,13 @@ import org.slf4j.LoggerFactory;
  * servers) that are linked for lockstep, disk mirroring or migration. This class tracks the local
  * replica's role and disks until the pair is dissolved.
  *
- * <p>The stage RAISING is the initial sync, and LEADING and FOLLOWING are the two sides of
- * lockstep. A primary can also enter MOVED, once it has migrated its guest, or BORROWING, in which
+ * <p>Besides the stages below, a primary can enter MIGRATED, once it has migrated its guest, or BORROWING, in which
  * the guest runs on the mirror's disks only.
  *
  * <pre>
- *  primary    RAISING --synced--> LEADING, or MIRRORED ---+
- *  secondary  PREPARED --synced--> FOLLOWING -------------+--> dissolved
- *  mirror     MIRRORING ----------------------------------+
+ *  primary    SYNCING --synced--> LOCKSTEP_PRIMARY or MIRRORED --+
+ *  secondary  PREPARED --synced--> LOCKSTEP_SECONDARY -----------+--> dissolved
+ *  mirror     MIRRORING -----------------------------------------+
  * </pre>
  */
 public final class PairMember {
@@ -77,7 +76,7 @@ public final class PairMember {
     private volatile boolean diskStalled;
 
     /**
-     * Ensures that the transition to FOLLOWING either completes before {@link #beginLeavingPair} or
+     * Ensures that the transition to LOCKSTEP_SECONDARY either completes before {@link #beginLeavingPair} or
      * never starts. This is a separate lock because the transition blocks on disk I/O.
      */
     private final Object transitionLock = new Object();
@@ -98,7 +97,7 @@ public final class PairMember {
         this.packetFilter = packetFilter;
         this.listener = listener;
         this.state = state;
-        if (state.stage() == PairState.Stage.FOLLOWING) {
+        if (state.stage() == PairState.Stage.LOCKSTEP_SECONDARY) {
             syncCompleted.complete(null);
         }
         this.peerLossHandler = new PeerLossHandler(this, diskCopies, packetFilter, listener);
@@ -203,7 +202,7 @@ public final class PairMember {
      * been sampled yet.
      */
     public Optional<LockstepStatistics> statistics() {
-        return state.stage() == PairState.Stage.LEADING
+        return state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
                 ? checkpointTuner.statistics()
                 : Optional.empty();
     }
@@ -243,7 +242,7 @@ public final class PairMember {
      */
     private void blockOutputAtExitIfLeading() {
         synchronized (transitionLock) {
-            if (state.stage() == PairState.Stage.LEADING && !peerLossHandler.isLeavingPair()) {
+            if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY && !peerLossHandler.isLeavingPair()) {
                 packetFilter.closeTapsAtExit(replica.taps());
             }
         }
@@ -275,7 +274,7 @@ public final class PairMember {
      * Completes the sync by entering the given stage. Fails if the peer was lost during the sync.
      */
     public void completeSync(PairState.Stage stage) throws IOException {
-        if (stage != PairState.Stage.MOVED) {
+        if (stage != PairState.Stage.MIGRATED) {
             // Save the TPM state again, because the peer may have missed a save during the sync.
             // Saves can happen even while the guest is paused.
             replica.tpmSaver().forceSave();
@@ -307,7 +306,7 @@ public final class PairMember {
             if (state.isSecondary()) {
                 ChecksumProvider.stopOfferingChecksums(replica);
             }
-            if (state.stage() == PairState.Stage.LEADING) {
+            if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
                 packetFilter.cancelCloseTapsAtExit(replica.taps());
             }
         }
@@ -332,7 +331,7 @@ public final class PairMember {
 
     /** Forces a checkpoint and blocks until it completes. Throws on timeout. */
     public void forceCheckpoint() {
-        if (state.stage() != PairState.Stage.LEADING || peerLossHandler.isLeavingPair()) {
+        if (state.stage() != PairState.Stage.LOCKSTEP_PRIMARY || peerLossHandler.isLeavingPair()) {
             throw new HypervisorException(
                     replica.replicaId() + " is not a lockstep primary.", false);
         }
@@ -380,7 +379,7 @@ public final class PairMember {
      */
     public boolean writesToBothCopies() {
         return (state.stage() == PairState.Stage.MIRRORED
-                        || state.stage() == PairState.Stage.LEADING)
+                        || state.stage() == PairState.Stage.LOCKSTEP_PRIMARY)
                 && replica.isRunning()
                 && peerLossHandler.isPeerHealthy();
     }
@@ -431,7 +430,7 @@ public final class PairMember {
     void startFollowing() throws IOException {
         runUnlessLeavingPair(() -> {
             markDisksSynced();
-            transitionTo(PairState.Stage.FOLLOWING);
+            transitionTo(PairState.Stage.LOCKSTEP_SECONDARY);
             replica.watchdogs().enablePausing(sharedDiskPause);
             syncCompleted.complete(null);
         });

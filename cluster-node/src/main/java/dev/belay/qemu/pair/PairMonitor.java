@@ -118,7 +118,7 @@ final class PairMonitor {
                     && statusPollPending.compareAndSet(false, true)) {
                 pollStatus(client);
             }
-            if (member.state().stage() == PairState.Stage.LEADING) {
+            if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
                 if (!member.peerLossHandler().isPeerLost()
                         && writeCheckPending.compareAndSet(false, true)) {
                     checkPeerWrites(client);

@@ -25,17 +25,16 @@ public final class GuestChannelFactory {
     }
 
     /**
-     * Opens a channel to the endpoint. {@code FILES} freezes the guest's file systems, and {@code
-     * PICTURE} takes a screenshot. This method blocks briefly.
+     * Opens a channel to the endpoint. This method blocks briefly.
      */
     public DataChannel open(GuestEndpoint endpoint) throws IOException {
         var files = replica.files();
         return switch (endpoint) {
             case SCREEN -> connect(endpoint, files.vncSocket());
             case CONSOLE -> new BufferedConsoleChannel(connect(endpoint, files.consoleSocket()));
-            case FILES -> GuestFreezeSession.begin(replica);
+            case FILE_SYSTEM_FREEZE -> GuestFreezeSession.begin(replica);
             case ADDRESSES -> GuestAddressChannel.queryGuestAgent(replica);
-            case PICTURE -> {
+            case SCREENSHOT -> {
                 var qmp = replica.qmp();
                 if (qmp == null || !Files.exists(files.vncSocket())) {
                     throw missingEndpointException(endpoint);

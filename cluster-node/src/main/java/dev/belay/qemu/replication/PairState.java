@@ -38,15 +38,18 @@ public record PairState(
      */
     public enum Stage {
         /** The primary is syncing to a secondary or mirror, while its guest keeps running. */
-        RAISING(false),
+        @WireName("RAISING")
+        SYNCING(false),
         /**
          * The secondary is waiting for its primary or is being synced, and cannot take over yet.
          */
         PREPARED(true),
         /** The primary runs the guest in lockstep with its secondary. */
-        LEADING(false),
+        @WireName("LEADING")
+        LOCKSTEP_PRIMARY(false),
         /** The secondary is in lockstep and can take over. */
-        FOLLOWING(true),
+        @WireName("FOLLOWING")
+        LOCKSTEP_SECONDARY(true),
         /** The primary runs the guest, and every write also reaches the mirror. */
         MIRRORED(false),
         /**
@@ -58,7 +61,8 @@ public record PairState(
          * The guest's state has been fully migrated to the peer, and the guest is paused on both
          * servers.
          */
-        MOVED(false),
+        @WireName("MOVED")
+        MIGRATED(false),
         /**
          * The replica is a mirror, either syncing or complete. It holds disks but runs no guest.
          */
@@ -76,7 +80,7 @@ public record PairState(
     }
 
     public boolean isLockstep() {
-        return stage == Stage.LEADING || stage == Stage.FOLLOWING;
+        return stage == Stage.LOCKSTEP_PRIMARY || stage == Stage.LOCKSTEP_SECONDARY;
     }
 
     /**
@@ -87,7 +91,7 @@ public record PairState(
         return isLockstep()
                 || stage == Stage.MIRRORED
                 || stage == Stage.BORROWING
-                || stage == Stage.MOVED;
+                || stage == Stage.MIGRATED;
     }
 
     public PairState withStage(Stage newStage) {

@@ -30,7 +30,7 @@ class VerifyResourceTest {
 
         var problem = ExceptionMapper.toProblem(thrown, "verify");
 
-        assertThat(problem.code()).isEqualTo(Problem.Code.NOT_ANSWERING);
+        assertThat(problem.code()).isEqualTo(Problem.Code.NOT_RESPONDING);
         assertThat(problem.toString()).contains("Server bravo", "'web'").doesNotContain("quorum");
     }
 }

@@ -573,8 +573,7 @@ class StoredTypesTest {
     }
 
     /**
-     * Returns samples for drills (failover tests). The verdict {@code OTHERWISE} means that the
-     * outcome differed from the forecast.
+     * Returns samples for drills (failover tests).
      */
     private static Map<String, Object> drillSamples() {
         var schedule = Optional.of(new DrillPlan.Schedule(3, 30, "Europe/Berlin", false));
@@ -585,7 +584,7 @@ class StoredTypesTest {
                 new DrillPlanEvent.DrillBegan(TIMESTAMP, ALPHA),
                 "cluster.DrillEnded/1",
                 new DrillPlanEvent.DrillEnded(
-                        TIMESTAMP, ALPHA, DrillPlan.Verdict.OTHERWISE, "Not as was forecast: web"),
+                        TIMESTAMP, ALPHA, DrillPlan.Verdict.DIFFERED_FROM_FORECAST, "Not as was forecast: web"),
                 "cluster.state.DrillPlan/1",
                 new DrillPlan(
                         schedule,

@@ -72,9 +72,10 @@ public record DrillPlan(
     public enum Verdict {
         /** The drill is still running, or the node that monitored it has failed. */
         UNKNOWN,
-        AS_FORECAST,
-        /** The drill did not go as forecast. */
-        OTHERWISE,
+        @WireName("AS_FORECAST")
+        MATCHED_FORECAST,
+        @WireName("OTHERWISE")
+        DIFFERED_FROM_FORECAST,
         /** The server was not isolated, for example because a VM would have stayed down. */
         REFUSED
     }
@@ -87,7 +88,7 @@ public record DrillPlan(
     public record LastDrill(
             ServerName server, Instant at, @WireName("course") Verdict verdict, String result) {
         public boolean needsAttention() {
-            return verdict == Verdict.OTHERWISE || verdict == Verdict.REFUSED;
+            return verdict == Verdict.DIFFERED_FROM_FORECAST || verdict == Verdict.REFUSED;
         }
     }
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests the schedule for drills, which test failover by isolating one server at a time. A drill
- * succeeds if its outcome is as predicted ({@code AS_FORECAST}).
+ * succeeds if its outcome is as predicted.
  */
 class DrillPlanStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -71,10 +71,10 @@ class DrillPlanStateMachineTest {
 
     @Test
     void schedulesMonthlyDrillForEachServerOnSeparateDays() {
-        assertThat(simulateDays(inBerlin("2026-10-01T00:00"), 40, Verdict.AS_FORECAST)).isEmpty();
+        assertThat(simulateDays(inBerlin("2026-10-01T00:00"), 40, Verdict.MATCHED_FORECAST)).isEmpty();
         createPlanAt("2026-10-10T12:00");
 
-        assertThat(simulateDays(inBerlin("2026-10-10T12:00"), 60, Verdict.AS_FORECAST))
+        assertThat(simulateDays(inBerlin("2026-10-10T12:00"), 60, Verdict.MATCHED_FORECAST))
                 .as("same local time after daylight saving time ends")
                 .containsExactly(
                         "2026-10-11T03:00 alpha",
@@ -123,7 +123,7 @@ class DrillPlanStateMachineTest {
     void planCreatedAfterScheduledTimeStartsNextDay() {
         createPlanAt("2026-10-10T03:30");
 
-        assertThat(simulateDays(inBerlin("2026-10-10T03:30"), 1, Verdict.AS_FORECAST))
+        assertThat(simulateDays(inBerlin("2026-10-10T03:30"), 1, Verdict.MATCHED_FORECAST))
                 .containsExactly("2026-10-11T03:00 alpha");
     }
 
@@ -136,7 +136,7 @@ class DrillPlanStateMachineTest {
         createPlanAt("2026-10-10T12:00");
         submit(inBerlin("2026-10-11T03:00"), new DrillPlanInput.BeginDrill(ALPHA, SERVERS));
 
-        assertThat(simulateDays(inBerlin("2026-10-12T00:00"), 10, Verdict.AS_FORECAST))
+        assertThat(simulateDays(inBerlin("2026-10-12T00:00"), 10, Verdict.MATCHED_FORECAST))
                 .containsExactly("2026-10-12T03:00 bravo");
     }
 
@@ -149,7 +149,7 @@ class DrillPlanStateMachineTest {
         assertThat(state.lastDrillOf(ALPHA)).get().matches(DrillPlan.LastDrill::needsAttention);
         submit(
                 inBerlin("2026-10-13T03:02"),
-                new DrillPlanInput.RecordDrillResult(ALPHA, Verdict.AS_FORECAST, "done"));
+                new DrillPlanInput.RecordDrillResult(ALPHA, Verdict.MATCHED_FORECAST, "done"));
         assertThat(state.lastDrillOf(ALPHA))
                 .get()
                 .matches(lastDrill -> !lastDrill.needsAttention());

@@ -124,13 +124,13 @@ class UnreachablePairsTest {
     }
 
     /**
-     * {@code AGENT} means that a fence agent cut the power, and {@code CLEANED} that the server
+     * {@code AGENT} means that a fence agent cut the power, and {@code VMS_TERMINATED} that the server
      * killed all its VMs.
      */
     @ParameterizedTest
     @EnumSource(
             value = FencingProof.Kind.class,
-            names = {"AGENT", "REBOOTED", "CLEANED"})
+            names = {"AGENT", "REBOOTED", "VMS_TERMINATED"})
     void confirmedTerminationOfPrimaryAllowsRestart(FencingProof.Kind kind) {
         assertThat(stateAfter(stateAfterLosingBothServers(), fenceProved(PRIMARY, kind)))
                 .isInstanceOf(Waiting.class);
@@ -139,7 +139,7 @@ class UnreachablePairsTest {
     @ParameterizedTest
     @EnumSource(
             value = FencingProof.Kind.class,
-            names = {"AGENT", "REBOOTED", "CLEANED"})
+            names = {"AGENT", "REBOOTED", "VMS_TERMINATED"})
     void waitsForDeadlineExtensionToExpireAfterSecondaryTerminates(FencingProof.Kind kind) {
         var state = stateAfterLosingBothServers();
         assertThat(actions(state, fenceProved(SECONDARY, kind)))
@@ -289,7 +289,7 @@ class UnreachablePairsTest {
                         4,
                         true,
                         true,
-                        ServerInput.FencingMode.AT_ONCE,
+                        ServerInput.FencingMode.IMMEDIATE,
                         1);
         assertThat(ServerStateMachine.decide(ALPHA, ALPHA_STATE, Instant.EPOCH, serverLost))
                 .isInstanceOf(Ignored.class);

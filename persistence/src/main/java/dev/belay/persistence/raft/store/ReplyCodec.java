@@ -37,11 +37,10 @@ public final class ReplyCodec {
     private static final int VERSIONED_STATUS = 15;
 
     /**
-     * A verdict's wire code is its index in this list. DOUBTED means that the server may have
-     * failed.
+     * A verdict's wire code is its index in this list.
      */
     private static final List<Verdict> LEASE_VERDICTS =
-            List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.DOUBTED);
+            List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.SUSPECTED);
 
     private ReplyCodec() {}
 

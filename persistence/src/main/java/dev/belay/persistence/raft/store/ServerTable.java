@@ -146,6 +146,6 @@ final class ServerTable {
         if (incarnation != row.admittedIncarnation() || incarnation <= 0) {
             return Verdict.UNKNOWN;
         }
-        return row.isSuspect(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
+        return row.isSuspect(incarnation) ? Verdict.SUSPECTED : Verdict.GRANTED;
     }
 }

@@ -45,7 +45,7 @@ public final class EmptyVoterCheck {
     enum Completeness {
         NOTHING_STORED,
         /** The peer has applied at least the entries that it had when it was first queried. */
-        WHOLE,
+        COMPLETE,
         PARTIAL
     }
 
@@ -116,7 +116,7 @@ public final class EmptyVoterCheck {
                         .max(Comparator.comparingLong(Registration::revision))
                         .orElse(Registration.UNREGISTERED)
                         .participation();
-        if (count(reports, Completeness.NOTHING_STORED, Completeness.WHOLE) >= requiredReports) {
+        if (count(reports, Completeness.NOTHING_STORED, Completeness.COMPLETE) >= requiredReports) {
             return Optional.of(participation);
         }
         return timedOut && isConclusiveWithoutMoreReports(participation, reports, majority)
@@ -178,7 +178,7 @@ public final class EmptyVoterCheck {
         if (requiredIndex < 0) {
             return Completeness.NOTHING_STORED;
         }
-        return appliedIndex >= requiredIndex ? Completeness.WHOLE : Completeness.PARTIAL;
+        return appliedIndex >= requiredIndex ? Completeness.COMPLETE : Completeness.PARTIAL;
     }
 
     public static boolean isNoJournalError(@Nullable Throwable failure) {

@@ -243,7 +243,7 @@ class JournalLogicTest {
      * checks that a server is allowed to start VMs. The other guards change a server's status.
      *
      * <p>Each guard names a server's incarnation, a number that increases each time the server is
-     * admitted to the cluster. The verdict {@code DOUBTED} denies a lease to a suspect server.
+     * admitted to the cluster.
      */
     @Nested
     class Guards {
@@ -297,7 +297,7 @@ class JournalLogicTest {
         void suspicionBlocksVmStartsAndLeasesUntilCleared() {
             append("server|alpha", 1, 1, admitGuard(1));
             assertThat(append("server|alpha", 2, 1, suspectGuard(1))).isEqualTo(DONE);
-            assertThat(renewLease(1)).isEqualTo(Verdict.DOUBTED);
+            assertThat(renewLease(1)).isEqualTo(Verdict.SUSPECTED);
             assertThat(append("vm|a", 1, 1, vmStartGuard(1)))
                     .isEqualTo(
                             new JournalReply.GuardRefused(

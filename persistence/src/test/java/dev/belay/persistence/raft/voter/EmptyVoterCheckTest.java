@@ -29,7 +29,7 @@ class EmptyVoterCheckTest {
             completeReport(Participation.PARTICIPATED, 3);
 
     private static PeerReport completeReport(Participation participation, long revision) {
-        return new PeerReport(new Registration(participation, revision), Completeness.WHOLE);
+        return new PeerReport(new Registration(participation, revision), Completeness.COMPLETE);
     }
 
     private static PeerReport partialReport(PeerReport report) {
@@ -115,8 +115,8 @@ class EmptyVoterCheckTest {
         assertThat(EmptyVoterCheck.completeness(-1, -1)).isEqualTo(Completeness.NOTHING_STORED);
         assertThat(EmptyVoterCheck.completeness(-1, 0)).isEqualTo(Completeness.PARTIAL);
         assertThat(EmptyVoterCheck.completeness(6, 7)).isEqualTo(Completeness.PARTIAL);
-        assertThat(EmptyVoterCheck.completeness(7, 7)).isEqualTo(Completeness.WHOLE);
-        assertThat(EmptyVoterCheck.completeness(9, 7)).isEqualTo(Completeness.WHOLE);
+        assertThat(EmptyVoterCheck.completeness(7, 7)).isEqualTo(Completeness.COMPLETE);
+        assertThat(EmptyVoterCheck.completeness(9, 7)).isEqualTo(Completeness.COMPLETE);
     }
 
     @Test
