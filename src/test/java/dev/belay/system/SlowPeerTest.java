@@ -11,13 +11,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Slows down the second server of a mirrored VM and a lockstep VM, while both keep writing. */
 @Tag("disks")
 class SlowPeerTest {
-    private static final Logger log = LoggerFactory.getLogger(SlowPeerTest.class);
     private static final List<String> VMS = List.of("mirrored", LockstepVmDriver.VM);
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
@@ -65,9 +62,7 @@ class SlowPeerTest {
                 var twinWriter = new ContinuousClient(twin.address(), 8)) {
             twinWriter.awaitMoreReplies(10);
             LAB.lab().injectFault(server, fault);
-            log.info("Injected {} on {}", fault, server);
             awaitAllVms("explanation", " is slow ");
-            log.info("Both VMs have dropped their peers");
             var epochs = VMS.stream().map(cluster::epoch).toList();
             mirroredWriter.awaitMoreReplies(50);
             twinWriter.awaitMoreReplies(50);
