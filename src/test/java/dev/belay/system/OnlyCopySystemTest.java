@@ -94,7 +94,7 @@ class OnlyCopySystemTest {
 
         awaitExemption(vm.name(), other);
         vm.assertUninterrupted(() -> {
-            vm.setProtectionLevel("system");
+            assertThat(callWitness("POST", "vms/single/protect?level=system", "")).isLessThan(300);
             lab.healNetwork(server);
             lab.awaitLockstep(vm.name(), TIMEOUT);
         });
