@@ -1,7 +1,5 @@
 package dev.belay;
 
-import dev.belay.setup.RecoverCommand;
-import dev.belay.setup.SetAddressCommand;
 import dev.belay.cli.CliCommands;
 import dev.belay.doctor.DoctorCommand;
 import dev.belay.lab.Demo;
@@ -9,6 +7,8 @@ import dev.belay.lab.LabCommand;
 import dev.belay.node.NodeCommand;
 import dev.belay.setup.InitCommand;
 import dev.belay.setup.JoinCommand;
+import dev.belay.setup.RecoverCommand;
+import dev.belay.setup.SetAddressCommand;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;

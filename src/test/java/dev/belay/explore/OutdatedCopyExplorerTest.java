@@ -3,12 +3,13 @@ package dev.belay.explore;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Set;
-import org.junit.jupiter.api.Test;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
 
 /** Checks safety rule 35, and shows what happens without each of its parts. */
 class OutdatedCopyExplorerTest {
-    private static final String MIRROR_FALLS_BEHIND = "mirrored; begin; run 2; cut-wire alpha beta; run 8; ";
+    private static final String MIRROR_FALLS_BEHIND =
+            "mirrored; begin; run 2; cut-wire alpha beta; run 8; ";
     private static final String PRIMARY_DIES =
             "power-off alpha; run 14; confirm-off alpha; run 14; confirm-off alpha; run 4; ";
     private static final String START = "request web start-from-outdated-copy; run 6; ";
@@ -28,26 +29,33 @@ class OutdatedCopyExplorerTest {
     void keepsNewerCopyWhenItsServerReturns() {
         assertNeeds(
                 Rule.DISOWN_OTHER_COPIES,
-                MIRROR_FALLS_BEHIND + PRIMARY_DIES + START + "mend-wire alpha beta; power-on alpha; start alpha; run 30",
+                MIRROR_FALLS_BEHIND
+                        + PRIMARY_DIES
+                        + START
+                        + "mend-wire alpha beta; power-on alpha; start alpha; run 30",
                 "must be kept");
     }
 
     @Test
     void refusesWhileIsolatedGuestMayRun() {
-        var log = assertNeeds(
-                Rule.PROOF_BEFORE_OUTDATED_COPY,
-                MIRROR_FALLS_BEHIND + "cut alpha both; " + START,
-                "(is active|sends traffic)");
+        var log =
+                assertNeeds(
+                        Rule.PROOF_BEFORE_OUTDATED_COPY,
+                        MIRROR_FALLS_BEHIND + "cut alpha both; " + START,
+                        "(is active|sends traffic)");
         assertThat(log).contains("rejected");
     }
 
     /** The first confirmation only waits out the lease, which this guest does not need. */
     @Test
     void refusesAfterLeaseExpiryAlone() {
-        var log = assertNeeds(
-                Rule.PROOF_BEFORE_OUTDATED_COPY,
-                MIRROR_FALLS_BEHIND + "cut alpha both; run 14; confirm-off alpha; run 14; " + START,
-                "(is active|sends traffic)");
+        var log =
+                assertNeeds(
+                        Rule.PROOF_BEFORE_OUTDATED_COPY,
+                        MIRROR_FALLS_BEHIND
+                                + "cut alpha both; run 14; confirm-off alpha; run 14; "
+                                + START,
+                        "(is active|sends traffic)");
         assertThat(log).contains("may still be running on alpha");
     }
 
@@ -55,7 +63,10 @@ class OutdatedCopyExplorerTest {
     void refusesCopyOnceResyncHasWrittenToIt() {
         assertNeeds(
                 Rule.INCOMPLETE_BEFORE_WRITE,
-                MIRROR_FALLS_BEHIND + "hold AwaitSync; mend-wire alpha beta; run 12; " + PRIMARY_DIES + START,
+                MIRROR_FALLS_BEHIND
+                        + "hold AwaitSync; mend-wire alpha beta; run 12; "
+                        + PRIMARY_DIES
+                        + START,
                 "half-synced");
     }
 

@@ -1,29 +1,30 @@
 package dev.belay.explore;
 
-import java.util.HashSet;
-import dev.belay.model.Incarnation;
-import java.util.List;
-import java.util.Optional;
-import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.decision.membership.RecoveryEvents;
-import dev.belay.decision.server.ServerState;
-import java.util.Set;
-import org.junit.jupiter.api.Test;
-import dev.belay.decision.vm.lifecycle.VmPendingActions;
-import dev.belay.decision.vm.state.VmState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.explore.Step.Verb;
+import dev.belay.decision.membership.RecoveryEvents;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.Message.EntityId;
+import dev.belay.explore.Step.Verb;
+import dev.belay.model.Incarnation;
+import dev.belay.model.spec.ProtectionLevel;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
 
 /**
- * Checks safety rule 36 by recovering simulated clusters in arbitrary states. The model's voters are
- * fixed, so its witness supplies the recovered cluster's quorum.
+ * Checks safety rule 36 by recovering simulated clusters in arbitrary states. The model's voters
+ * are fixed, so its witness supplies the recovered cluster's quorum.
  */
 class RecoveryExplorerTest {
     private static final WorldConfig MIRRORED = WorldConfig.mirrored(2, 1, Set.of());
-    private static final WorldConfig LOCKSTEP = WorldConfig.of(2, 1, ProtectionLevel.SYSTEM, Set.of());
+    private static final WorldConfig LOCKSTEP =
+            WorldConfig.of(2, 1, ProtectionLevel.SYSTEM, Set.of());
 
     @Test
     void recoveryStopsVmInEveryStateAndLosesNoWrite() {
@@ -37,14 +38,23 @@ class RecoveryExplorerTest {
             for (var step : walk.steps()) {
                 var before = world.journal.vmState(0);
                 stepper.take(step);
-                if (world.journal.vmState(0) instanceof VmState.Present state && !state.equals(before)) {
+                if (world.journal.vmState(0) instanceof VmState.Present state
+                        && !state.equals(before)) {
                     states.add(state.getClass().getSimpleName());
                     checkRecovery(world.copy(), 0);
                     checkRecovery(world.copy(), 1);
                 }
             }
         }
-        assertThat(states).contains("Starting", "Running", "Syncing", "Lockstep", "GoingSolo", "Stopping", "FailingOver");
+        assertThat(states)
+                .contains(
+                        "Starting",
+                        "Running",
+                        "Syncing",
+                        "Lockstep",
+                        "GoingSolo",
+                        "Stopping",
+                        "FailingOver");
     }
 
     private static void checkRecovery(World world, int survivor) {
@@ -57,7 +67,9 @@ class RecoveryExplorerTest {
         startVm(world);
         assertThat(world.journal.vmState(0) instanceof VmState.Running)
                 .as("%s", world.journal.vmState(0))
-                .isEqualTo(upToDate.isEmpty() || upToDate.contains(world.config.servers().get(survivor)));
+                .isEqualTo(
+                        upToDate.isEmpty()
+                                || upToDate.contains(world.config.servers().get(survivor)));
     }
 
     @Test
@@ -65,16 +77,19 @@ class RecoveryExplorerTest {
         var world = running(WorldConfig.of(2, 1, Set.of()));
         var oldCluster = world.copy();
         scheduler(world).takeStep(Verb.DISCONNECT, 1, 3);
-        assertThatThrownBy(() -> {
-            recover(world, 1);
-            startVm(world);
-        }).isInstanceOf(InvariantViolationException.class);
+        assertThatThrownBy(
+                        () -> {
+                            recover(world, 1);
+                            startVm(world);
+                        })
+                .isInstanceOf(InvariantViolationException.class);
 
         // Waiting for the lease would not help, because the other two voters keep renewing it.
         scheduler(oldCluster).takeStep(Verb.DISCONNECT, 2, 3);
         run(oldCluster, 40);
         var hypervisor = oldCluster.servers[0].hypervisor;
-        assertThat(hypervisor.qemus).anyMatch(qemu -> hypervisor.isVisibleToClients(oldCluster, qemu));
+        assertThat(hypervisor.qemus)
+                .anyMatch(qemu -> hypervisor.isVisibleToClients(oldCluster, qemu));
     }
 
     @Test
@@ -122,11 +137,21 @@ class RecoveryExplorerTest {
         world.fenceAgentCalls.clear();
         world.entities.clear();
         var at = world.wallTime();
-        append(world, new EntityId(true, 0), RecoveryEvents.stopVm((VmState.Present) world.journal.vmState(0), at));
-        var local = new ServerState.Server(world.config.servers().get(survivor), onDisk, "", 0, Optional.empty());
+        append(
+                world,
+                new EntityId(true, 0),
+                RecoveryEvents.stopVm((VmState.Present) world.journal.vmState(0), at));
+        var local =
+                new ServerState.Server(
+                        world.config.servers().get(survivor), onDisk, "", 0, Optional.empty());
         for (int i = 0; i < world.servers.length; i++) {
             var state = world.journal.serverState(i);
-            append(world, new EntityId(false, i), i == survivor ? RecoveryEvents.resetSurvivor(state, local, at) : RecoveryEvents.fenceLostServer(state, at));
+            append(
+                    world,
+                    new EntityId(false, i),
+                    i == survivor
+                            ? RecoveryEvents.resetSurvivor(state, local, at)
+                            : RecoveryEvents.fenceLostServer(state, at));
         }
         scheduler.takeStep(Verb.POWER_ON, survivor);
         for (int node : List.of(0, survivor + 1)) {
@@ -137,11 +162,16 @@ class RecoveryExplorerTest {
     }
 
     private static void append(World world, EntityId id, List<?> events) {
-        assertThat(world.journal.append(id, world.journal.sequenceNr(id), List.copyOf(events))).isNull();
+        assertThat(world.journal.append(id, world.journal.sequenceNr(id), List.copyOf(events)))
+                .isNull();
     }
 
     private static void startVm(World world) {
-        scheduler(world).takeStep(Verb.REQUEST, 0, List.of(VmRequestKind.values()).indexOf(VmRequestKind.START));
+        scheduler(world)
+                .takeStep(
+                        Verb.REQUEST,
+                        0,
+                        List.of(VmRequestKind.values()).indexOf(VmRequestKind.START));
         run(world, 20);
     }
 

@@ -17,7 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Checks safety rule 37 in the simulated cluster. The VM starts on server 0, with its peer on 1. */
+/**
+ * Checks safety rule 37 in the simulated cluster. The VM starts on server 0, with its peer on 1.
+ */
 class SlowPeerExplorerTest {
     private static final class Cluster {
         final World world;
@@ -86,7 +88,8 @@ class SlowPeerExplorerTest {
             scheduler.stepFilter =
                     step ->
                             step.verb() != Verb.COMPLETE_OPERATION
-                                    || !(world.servers[step.a()].pendingWork.get(step.b()) instanceof PendingWork.Sync);
+                                    || !(world.servers[step.a()].pendingWork.get(step.b())
+                                            instanceof PendingWork.Sync);
         }
     }
 
@@ -164,7 +167,8 @@ class SlowPeerExplorerTest {
             var random = new Random(seed);
             var cluster = new Cluster(2 + seed % 2, lockstep);
             var steps = new RandomPairSteps(cluster.world, random, 10);
-            cluster.scheduler.stepFilter = step -> step.verb() != Verb.DELIVER || random.nextInt(4) > 0;
+            cluster.scheduler.stepFilter =
+                    step -> step.verb() != Verb.DELIVER || random.nextInt(4) > 0;
             for (int i = 0; i < 50; i++) {
                 cluster.sendGuestDelayed();
                 for (int j = 0; j < 5; j++) {

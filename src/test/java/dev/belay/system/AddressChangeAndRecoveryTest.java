@@ -1,21 +1,27 @@
 package dev.belay.system;
 
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.belay.lab.Lab;
-import java.util.List;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import dev.belay.lab.TestVm;
-import java.io.UncheckedIOException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-/** Changes the addresses of an encrypted cluster made by {@code belay init}, and then recovers it. */
+import dev.belay.lab.Lab;
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * Changes the addresses of an encrypted cluster made by {@code belay init}, and then recovers it.
+ */
 @Tag("join")
 class AddressChangeAndRecoveryTest {
-    @RegisterExtension static final LabExtension LAB = new LabExtension("readdress", options -> options.withJoining(true).withEncryption(true));
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension(
+                    "readdress", options -> options.withJoining(true).withEncryption(true));
 
     private final Lab lab = LAB.lab();
     private final ClusterDriver cluster = new ClusterDriver(lab);
@@ -26,7 +32,8 @@ class AddressChangeAndRecoveryTest {
         var guest = cluster.createVm("mir", TestVm.Disk.MIRRORED);
         awaitEvents("MirrorReached", 1);
         assertThat(guest.appendLineToDisk("first")).contains(1L);
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.nodes().stream().allMatch(this::isActiveVoter));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> lab.nodes().stream().allMatch(this::isActiveVoter));
 
         changeAllAddresses();
         awaitEvents("NodeAddressChanged", 3);
@@ -42,13 +49,15 @@ class AddressChangeAndRecoveryTest {
         cluster.createVm("paused", TestVm.Disk.SHARED);
         lab.cutPower("witness");
         lab.crashWithoutRestart(survivor);
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.unpausedQemuProcesses("paused").isEmpty());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> lab.unpausedQemuProcesses("paused").isEmpty());
         assertThat(guest.appendLineToDisk("third")).contains(3L);
         commands.recover(survivor, "mir", "paused");
 
         long mirrorCount = countEvents("MirrorReached");
         var newServers = List.of(lab.addServer(), lab.addServer());
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> newServers.stream().allMatch(this::isActiveVoter));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> newServers.stream().allMatch(this::isActiveVoter));
         lab.awaitReady(ClusterDriver.TIMEOUT);
         lab.post("/api/v1/vms/mir/start");
         awaitEvents("MirrorReached", mirrorCount + 1);
@@ -64,12 +73,18 @@ class AddressChangeAndRecoveryTest {
         for (var node : lab.nodes()) {
             var oldAddress = lab.clusterAddress(node);
             var newAddress = oldAddress.replaceFirst("\\d+$", "1$0");
-            Files.writeString(stateFile, Files.readString(stateFile).replace(oldAddress + '"', newAddress + '"'));
+            Files.writeString(
+                    stateFile,
+                    Files.readString(stateFile).replace(oldAddress + '"', newAddress + '"'));
             arguments.append(" %s=%s".formatted(node, newAddress));
         }
         for (var node : lab.nodes()) {
             lab.start(node);
-            await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.lastLogLines(node, 200).toString().contains("belay cluster set-address"));
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() ->
+                            lab.lastLogLines(node, 200)
+                                    .toString()
+                                    .contains("belay cluster set-address"));
             lab.killProcesses(node);
             commands.run(node, 0, arguments.toString());
         }
@@ -92,6 +107,9 @@ class AddressChangeAndRecoveryTest {
     }
 
     private long countEvents(String type) {
-        return lab.get("/api/v1/events?from=1&max=1000").stream().flatMap(events -> events.findValuesAsText("type").stream()).filter(type::equals).count();
+        return lab.get("/api/v1/events?from=1&max=1000").stream()
+                .flatMap(events -> events.findValuesAsText("type").stream())
+                .filter(type::equals)
+                .count();
     }
 }

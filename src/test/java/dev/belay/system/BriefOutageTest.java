@@ -99,7 +99,9 @@ class BriefOutageTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(
                         () -> cluster.vm("mirrored"),
-                        vm -> vm.path("state").asText().equals("Running") && vm.hasNonNull("secondary"));
+                        vm ->
+                                vm.path("state").asText().equals("Running")
+                                        && vm.hasNonNull("secondary"));
         var before =
                 List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
         var outage =

@@ -42,7 +42,8 @@ class BusyLinkTest {
         await().atMost(Duration.ofSeconds(30))
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(cluster.vm(VM).path("explanation").asText()).contains("a round trip took"));
+                        assertThat(cluster.vm(VM).path("explanation").asText())
+                                .contains("a round trip took"));
     }
 
     private static ObjectNode spec(String address) {
@@ -53,7 +54,12 @@ class BusyLinkTest {
                         .put("memoryMiB", 128)
                         .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
                         .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
-                        .put("commandLine", TestVm.KERNEL_OPTIONS + " belay.shell=10 belay.ip=" + address + "/24");
+                        .put(
+                                "commandLine",
+                                TestVm.KERNEL_OPTIONS
+                                        + " belay.shell=10 belay.ip="
+                                        + address
+                                        + "/24");
         var disks = spec.putArray("disks");
         for (var name : List.of("data", "scratch")) {
             disks.addObject().put("name", name).put("kind", "mirrored").put("sizeMiB", 128);

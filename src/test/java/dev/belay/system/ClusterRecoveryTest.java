@@ -1,16 +1,19 @@
 package dev.belay.system;
 
-import java.time.Duration;
-import java.io.IOException;
-import java.util.Map;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import dev.belay.lab.TestVm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-/** Recovers an unencrypted cluster with a static node list, after two of its three nodes are lost. */
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * Recovers an unencrypted cluster with a static node list, after two of its three nodes are lost.
+ */
 @Tag("join")
 class ClusterRecoveryTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("recovery");
@@ -20,25 +23,36 @@ class ClusterRecoveryTest {
         var lab = LAB.lab();
         var cluster = new ClusterDriver(lab);
         var commands = new OfflineCommands(lab);
-        var guests = Map.of(
-                "mir", cluster.createVm("mir", TestVm.Disk.MIRRORED),
-                "twin", new GuestClient(lab.createVm(TestVm.of("twin").withLevel("SYSTEM").withDisk(TestVm.Disk.MIRRORED)).address()),
-                "sha", cluster.createVm("sha", TestVm.Disk.SHARED));
+        var guests =
+                Map.of(
+                        "mir", cluster.createVm("mir", TestVm.Disk.MIRRORED),
+                        "twin",
+                                new GuestClient(
+                                        lab.createVm(
+                                                        TestVm.of("twin")
+                                                                .withLevel("SYSTEM")
+                                                                .withDisk(TestVm.Disk.MIRRORED))
+                                                .address()),
+                        "sha", cluster.createVm("sha", TestVm.Disk.SHARED));
         lab.awaitLockstep("twin", ClusterDriver.TIMEOUT);
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> get("/events?from=1&max=1000").contains("MirrorReached"));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> get("/events?from=1&max=1000").contains("MirrorReached"));
         guests.values().forEach(guest -> assertThat(guest.appendLineToDisk("kept")).contains(1L));
         var plan = "{\"to\": \"%s\", \"keep\": 7}".formatted(lab.sharedDirectory());
-        assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/mir/backup/plan", plan).status()).isEqualTo(200);
+        assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/mir/backup/plan", plan).status())
+                .isEqualTo(200);
 
         lab.cutPower("witness");
-        assertThat(commands.run("alpha", 1, "recover --yes")).contains("bravo", "still running Belay");
+        assertThat(commands.run("alpha", 1, "recover --yes"))
+                .contains("bravo", "still running Belay");
         lab.cutPower("bravo");
         assertThat(commands.run("alpha", 1, "recover --yes")).contains("The node is running");
         awaitRecoveryHint();
         lab.crashNodeProcess("alpha");
         awaitRecoveryHint();
         lab.crashWithoutRestart("alpha");
-        assertThat(commands.run("alpha", 1, "recover")).contains("mir: its disks here are up to date", "Nothing was changed");
+        assertThat(commands.run("alpha", 1, "recover"))
+                .contains("mir: its disks here are up to date", "Nothing was changed");
         assertThat(lab.dataDirectory("alpha").resolve("cluster.json")).doesNotExist();
         commands.recover("alpha", "mir", "twin", "sha");
 
@@ -48,7 +62,11 @@ class ClusterRecoveryTest {
             assertThat(lab.qemuProcesses(vm)).isEmpty();
             RawApi.call(lab, "POST", "/api/v1/vms/" + vm + "/start", "");
         }
-        await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().until(() -> RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status() == 503);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() ->
+                        RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status()
+                                == 503);
         guests.forEach((vm, guest) -> {
             cluster.awaitReachable(guest);
             assertThat(guest.diskLineCount()).isEqualTo(1);
@@ -57,11 +75,15 @@ class ClusterRecoveryTest {
         assertThat(get("/backups")).contains("mir");
         assertThat(get("/servers")).doesNotContain("bravo");
         assertThat(cluster.nodePid("alpha")).isEqualTo(pid);
-        assertThat(RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status()).isEqualTo(503);
+        assertThat(RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status())
+                .isEqualTo(503);
     }
 
     private static void awaitRecoveryHint() {
-        await().atMost(Duration.ofSeconds(60)).ignoreExceptions().untilAsserted(() -> assertThat(get("/concerns")).contains("belay cluster recover"));
+        await().atMost(Duration.ofSeconds(60))
+                .ignoreExceptions()
+                .untilAsserted(
+                        () -> assertThat(get("/concerns")).contains("belay cluster recover"));
     }
 
     private static String get(String path) {

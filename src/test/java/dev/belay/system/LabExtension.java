@@ -2,7 +2,6 @@ package dev.belay.system;
 
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import java.io.IOException;

@@ -82,7 +82,11 @@ class OnlyCopySystemTest {
         lab.start(other);
         lab.limitBandwidth(server, 20);
         await().atMost(TIMEOUT)
-                .until(() -> cluster.vm(vm.name()).path("explanation").asText().matches(".*disks: [1-9].*"));
+                .until(() ->
+                        cluster.vm(vm.name())
+                                .path("explanation")
+                                .asText()
+                                .matches(".*disks: [1-9].*"));
         lab.powerOffSwitch();
         assertKeepsWriting(vm.guest());
         lab.repairAll();
@@ -116,27 +120,42 @@ class OnlyCopySystemTest {
     private MirroredVmDriver createVmWithDataToSync(String name) throws IOException {
         var data = new byte[24 << 20];
         new Random(1).nextBytes(data);
-        var image = Files.write(Files.createDirectories(lab.sharedDirectory()).resolve("random.img"), data);
+        var image =
+                Files.write(
+                        Files.createDirectories(lab.sharedDirectory()).resolve("random.img"), data);
         var created =
-                lab.createVm(name, address -> {
-                    var spec =
-                            JsonNodeFactory.instance
-                                    .objectNode()
-                                    .put("name", name)
-                                    .put("memoryMiB", 128)
-                                    .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
-                                    .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
-                                    .put("commandLine", TestVm.KERNEL_OPTIONS + " belay.ip=" + address + "/24");
-                    spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
-                    var disks = spec.putArray("disks");
-                    disks.addObject().put("name", "data").put("kind", "mirrored").put("sizeMiB", 64);
-                    disks.addObject()
-                            .put("name", "random")
-                            .put("kind", "mirrored")
-                            .put("sizeMiB", 24)
-                            .put("image", image.toString());
-                    return spec;
-                });
+                lab.createVm(
+                        name,
+                        address -> {
+                            var spec =
+                                    JsonNodeFactory.instance
+                                            .objectNode()
+                                            .put("name", name)
+                                            .put("memoryMiB", 128)
+                                            .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
+                                            .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
+                                            .put(
+                                                    "commandLine",
+                                                    TestVm.KERNEL_OPTIONS
+                                                            + " belay.ip="
+                                                            + address
+                                                            + "/24");
+                            spec.putArray("nics")
+                                    .addObject()
+                                    .put("bridge", "br0")
+                                    .put("address", address);
+                            var disks = spec.putArray("disks");
+                            disks.addObject()
+                                    .put("name", "data")
+                                    .put("kind", "mirrored")
+                                    .put("sizeMiB", 64);
+                            disks.addObject()
+                                    .put("name", "random")
+                                    .put("kind", "mirrored")
+                                    .put("sizeMiB", 24)
+                                    .put("image", image.toString());
+                            return spec;
+                        });
         var guest = new GuestClient(created.address());
         cluster.awaitReachable(guest);
         return new MirroredVmDriver(cluster, name, guest);
@@ -173,7 +192,8 @@ class OnlyCopySystemTest {
     private void confirmOff(String server) {
         var body = "{\"confirm\": \"%s\"}".formatted(server);
         await().atMost(TIMEOUT)
-                .until(() -> callWitness("POST", "servers/" + server + "/confirm-off", body) == 202);
+                .until(() ->
+                        callWitness("POST", "servers/" + server + "/confirm-off", body) == 202);
     }
 
     private int callWitness(String method, String path, String body) {

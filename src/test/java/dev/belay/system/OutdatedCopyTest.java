@@ -3,17 +3,17 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.nio.file.Files;
-import java.io.IOException;
 import dev.belay.lab.Lab;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.StreamSupport;
-import java.nio.file.Path;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A server loses its link to the other server, and then fails with the only up-to-date disks. */
 @Tag("disks")
@@ -35,7 +35,8 @@ class OutdatedCopyTest {
         await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.serverOf("twin").equals(lost));
         twin.setProtectionLevel("system");
         awaitState(cluster, "twin", "Lockstep");
-        var lineCounts = guests.stream().map(guest -> guest.appendLineToDisk("kept").orElseThrow()).toList();
+        var lineCounts =
+                guests.stream().map(guest -> guest.appendLineToDisk("kept").orElseThrow()).toList();
 
         // Kill the secondary, because either instance could win if only the link failed.
         lab.qemuProcesses("twin").stream()
@@ -44,7 +45,8 @@ class OutdatedCopyTest {
         lab.cutNetwork(lost, survivor, Lab.Direction.BOTH);
         // A resync is prepared, but cannot reach the copy.
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> VMS.stream().allMatch(vm -> Files.exists(file(survivor, vm, "mark.json"))));
+                .until(() ->
+                        VMS.stream().allMatch(vm -> Files.exists(file(survivor, vm, "mark.json"))));
         var newerLine = UUID.randomUUID().toString();
         for (var guest : guests) {
             cluster.awaitReachable(guest);
@@ -57,7 +59,9 @@ class OutdatedCopyTest {
                 .ignoreExceptions()
                 .until(() -> {
                     belay(true, "server confirm-off " + lost + " --yes-i-checked");
-                    return VMS.stream().allMatch(vm -> cluster.vm(vm).path("state").asText().equals("Waiting"));
+                    return VMS.stream()
+                            .allMatch(
+                                    vm -> cluster.vm(vm).path("state").asText().equals("Waiting"));
                 });
         assertThat(belay(false, "status")).contains("start copied --from-outdated-copy");
         assertThat(belay(false, "vm start copied --from-outdated-copy"))
@@ -73,9 +77,17 @@ class OutdatedCopyTest {
         lab.nodes().forEach(lab::healNetwork);
         mirrored.awaitMirrored();
         awaitState(cluster, "twin", "Lockstep");
-        try (var kept = Files.newDirectoryStream(lab.disksDirectory(lost).resolve("legs"), "copied.before-*")) {
+        try (var kept =
+                Files.newDirectoryStream(
+                        lab.disksDirectory(lost).resolve("legs"), "copied.before-*")) {
             assertThat(StreamSupport.stream(kept.spliterator(), false).toList())
-                    .anySatisfy(directory -> assertThat(Files.readString(directory.resolve("data.raw"), StandardCharsets.ISO_8859_1).indexOf(newerLine)).isNotNegative());
+                    .anySatisfy(directory ->
+                            assertThat(
+                                            Files.readString(
+                                                            directory.resolve("data.raw"),
+                                                            StandardCharsets.ISO_8859_1)
+                                                    .indexOf(newerLine))
+                                    .isNotNegative());
         }
         assertThat(belay(true, "vm disks copied")).contains("start from an outdated copy");
     }
@@ -87,10 +99,12 @@ class OutdatedCopyTest {
     private static void awaitState(ClusterDriver cluster, String vm, String state) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .untilAsserted(() -> assertThat(cluster.vm(vm).path("state").asText()).isEqualTo(state));
+                .untilAsserted(
+                        () -> assertThat(cluster.vm(vm).path("state").asText()).isEqualTo(state));
     }
 
-    private static String belay(boolean succeeds, String arguments) throws IOException, InterruptedException {
+    private static String belay(boolean succeeds, String arguments)
+            throws IOException, InterruptedException {
         var command = "../../belay " + arguments + " --lab " + LAB.lab().name();
         var process = Script.processBuilder(command.split(" ", -1)).start();
         var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -87,7 +87,10 @@ class SharedDiskPauseTest {
         lab.pauseNodeProcess(server);
         var expected = List.of(cluster.otherServer(server));
         await().atMost(TIMEOUT)
-                .until(() -> guests.keySet().stream().map(lab::serversRunning).allMatch(expected::equals));
+                .until(() ->
+                        guests.keySet().stream()
+                                .map(lab::serversRunning)
+                                .allMatch(expected::equals));
         lab.repairAll();
 
         guests.forEach((vm, guest) -> {
@@ -116,7 +119,8 @@ class SharedDiskPauseTest {
                         .until(
                                 () ->
                                         protectedVms(server).stream()
-                                                .filter(vm -> vm.path("name").asText().equals(PLAIN))
+                                                .filter(vm ->
+                                                        vm.path("name").asText().equals(PLAIN))
                                                 .toList(),
                                 vms -> !vms.isEmpty());
         assertThat(firstProtected.getFirst().path("epoch").asLong()).isGreaterThan(killedEpoch);

@@ -1,9 +1,5 @@
 package dev.belay.system;
 
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.MethodOrderer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -14,12 +10,16 @@ import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Checks syncs and the status in a cluster whose network or disks are slower than required. */
@@ -87,8 +87,14 @@ class SlowNetworkTest {
         var image = writeRandomImage();
         createVm("damaged", image, "alpha");
         polling.until(() -> isProtected("damaged"));
-        var mirror = lab.disksDirectory(cluster.vm("damaged").path("secondary").asText()).resolve("legs/damaged/root.raw");
-        Files.write(mirror, new byte[IMAGE_MIB << 19], StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+        var mirror =
+                lab.disksDirectory(cluster.vm("damaged").path("secondary").asText())
+                        .resolve("legs/damaged/root.raw");
+        Files.write(
+                mirror,
+                new byte[IMAGE_MIB << 19],
+                StandardOpenOption.WRITE,
+                StandardOpenOption.SYNC);
         lab.injectFault("bravo", ComponentFault.LINK_CONGESTED);
 
         RawApi.call(lab, "POST", "/api/v1/vms/damaged/verify", "");
@@ -107,7 +113,8 @@ class SlowNetworkTest {
                 Files.createSymbolicLink(
                         lab.dataDirectory("bravo").resolve("link"),
                         lab.disksDirectory("bravo").resolve(".fsync-probe"));
-        Files.move(link, link.resolveSibling("journal/fsync-probe"), StandardCopyOption.ATOMIC_MOVE);
+        Files.move(
+                link, link.resolveSibling("journal/fsync-probe"), StandardCopyOption.ATOMIC_MOVE);
 
         lab.injectFault("bravo", ComponentFault.DISK_SLOW);
         lab.injectFault("witness", ComponentFault.LINK_DISTANT);

@@ -20,7 +20,8 @@ class SlowPeerTest {
 
     @RegisterExtension
     static final LabExtension LAB =
-            new LabExtension("slowpeer", options -> options.withSettings("belay.calm.cool-down = 1s"));
+            new LabExtension(
+                    "slowpeer", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
     private static ClusterDriver cluster;
     private static MirroredVmDriver mirrored;
@@ -48,16 +49,20 @@ class SlowPeerTest {
             twin.awaitLockstep();
         }
         var peer = cluster.otherServer(primary);
-        assertDroppedUntilRepaired(peer, ComponentFault.DISK_SLOW, "Server " + peer + " has a slow disk");
+        assertDroppedUntilRepaired(
+                peer, ComponentFault.DISK_SLOW, "Server " + peer + " has a slow disk");
     }
 
     @Test
     void lossyLinkIsDroppedUntilRepaired() {
         assertDroppedUntilRepaired(
-                twin.primary(), ComponentFault.LINK_LOSSY, "The link between alpha and bravo is slow");
+                twin.primary(),
+                ComponentFault.LINK_LOSSY,
+                "The link between alpha and bravo is slow");
     }
 
-    private static void assertDroppedUntilRepaired(String server, ComponentFault fault, String concern) {
+    private static void assertDroppedUntilRepaired(
+            String server, ComponentFault fault, String concern) {
         try (var mirroredWriter = new ContinuousClient(mirrored.guest().address(), 8);
                 var twinWriter = new ContinuousClient(twin.address(), 8)) {
             twinWriter.awaitMoreReplies(10);
@@ -85,6 +90,8 @@ class SlowPeerTest {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        VMS.forEach(vm -> assertThat(cluster.vm(vm).path(field).asText()).containsPattern(pattern)));
+                        VMS.forEach(vm ->
+                                assertThat(cluster.vm(vm).path(field).asText())
+                                        .containsPattern(pattern)));
     }
 }

@@ -82,7 +82,7 @@ final class DiskGraphs implements AutoCloseable {
                         .serverName("disk-bench")
                         .nbdAddress("127.0.0.1")
                         .killBudget(Duration.ofMillis(250))
-                .sharedDiskPause(Duration.ofSeconds(90))
+                        .sharedDiskPause(Duration.ofSeconds(90))
                         .timeout(LockstepTestbed.TIMEOUT)
                         .pairs(PairSettings.DEFAULT)
                         .confinement(ConfinementSettings.DEFAULT)

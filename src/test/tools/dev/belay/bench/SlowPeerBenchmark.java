@@ -38,17 +38,28 @@ final class SlowPeerBenchmark {
                 plan.progress()
                         .report(
                                 "run %d of %d: %.0f ms; unmirrored: %.1f writes/s"
-                                        .formatted(run, plan.runs(), times.getLast(), unmirroredSpeed));
+                                        .formatted(
+                                                run,
+                                                plan.runs(),
+                                                times.getLast(),
+                                                unmirroredSpeed));
                 testbed.lab().repairAll();
             }
         }
         return List.of(
-                Metric.of(level + ": slow peer disk -> 0.9 of unmirrored speed", "ms", times, TARGET_MILLIS),
+                Metric.of(
+                        level + ": slow peer disk -> 0.9 of unmirrored speed",
+                        "ms",
+                        times,
+                        TARGET_MILLIS),
                 Metric.of("... longest write", "ms", longestWrites));
     }
 
     private static double measureUnmirroredSpeed(Lab lab) {
-        var vm = TestVm.of("plain").withDisk(TestVm.Disk.EPHEMERAL).withBootTimeout(LockstepTestbed.TIMEOUT);
+        var vm =
+                TestVm.of("plain")
+                        .withDisk(TestVm.Disk.EPHEMERAL)
+                        .withBootTimeout(LockstepTestbed.TIMEOUT);
         try (var writer = new DiskWriteClient(lab.createVm(vm).address())) {
             // The first writes are slower, because the guest has just booted.
             RestartTestbed.sleep(WINDOW);

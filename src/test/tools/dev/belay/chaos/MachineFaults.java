@@ -1,10 +1,10 @@
 package dev.belay.chaos;
 
-import java.util.UUID;
 import dev.belay.chaos.TargetCluster.Action;
 import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 
 /**
  * Injects faults into real servers or containers by running shell scripts on them. Each fault
@@ -95,8 +95,7 @@ final class MachineFaults {
                         node,
                         "for one in $(seq \"$(nproc)\"); do timeout %d sh -c 'while :; do :; done' %s & done"
                                 .formatted(
-                                        MAX_FAULT_SECONDS,
-                                        name + " </dev/null >/dev/null 2>&1"));
+                                        MAX_FAULT_SECONDS, name + " </dev/null >/dev/null 2>&1"));
                 yield Optional.of(() ->
                         shell.run(
                                 node,

@@ -53,7 +53,8 @@ final class CounterexampleSearch {
             return mirroredConfig(disabledRules).withFenceAgentsAndSharedDisks(false, false);
         }
         return WorldConfig.of(2, 1, level, disabledRules)
-                .withFenceAgentsAndSharedDisks(true, disabledRules.stream().anyMatch(SHARED_DISK_RULES::contains))
+                .withFenceAgentsAndSharedDisks(
+                        true, disabledRules.stream().anyMatch(SHARED_DISK_RULES::contains))
                 .withOperatorChanges(disabledRules.contains(Rule.USE_FENCED_SERVER_LEASE_DURATION));
     }
 

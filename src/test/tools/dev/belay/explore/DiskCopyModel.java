@@ -1,15 +1,15 @@
 package dev.belay.explore;
 
-import java.util.Objects;
-import java.util.Optional;
-import java.util.function.Predicate;
-import java.util.HashMap;
-import java.util.Map;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,7 +120,8 @@ final class DiskCopyModel {
         var directory = directories.get(location);
         if (directory != null && directory.mustBeKept()) {
             if (isOwned.test(directory.firstEpoch())) {
-                throw new InvariantViolationException("a disk copy that must be kept is overwritten");
+                throw new InvariantViolationException(
+                        "a disk copy that must be kept is overwritten");
             }
             copies[server][vm] = null;
             directories.remove(location);
@@ -140,10 +141,15 @@ final class DiskCopyModel {
                 new Location(server, vm),
                 (_, old) ->
                         new Directory(
-                                old.firstEpoch(), old.listedAsIntact() && !marksIncomplete, true, old.mustBeKept()));
+                                old.firstEpoch(),
+                                old.listedAsIntact() && !marksIncomplete,
+                                true,
+                                old.mustBeKept()));
     }
 
-    /** Makes this copy the reference, because the operator has given up the writes that it lacks. */
+    /**
+     * Makes this copy the reference, because the operator has given up the writes that it lacks.
+     */
     void acceptLoss(int server, int vm) {
         if (isIncomplete(server, vm)
                 && Objects.requireNonNull(directories.get(new Location(server, vm))).written()) {
@@ -191,7 +197,11 @@ final class DiskCopyModel {
         directories.computeIfPresent(
                 new Location(server, vm),
                 (_, old) ->
-                        new Directory(old.firstEpoch(), isIntact, old.written() && isIncomplete(server, vm), false));
+                        new Directory(
+                                old.firstEpoch(),
+                                isIntact,
+                                old.written() && isIncomplete(server, vm),
+                                false));
         copies[server][vm] = new DiskCopy(emptyContents(vm), emptyContents(vm), Marker.INCOMPLETE);
         return true;
     }

@@ -14,8 +14,8 @@ final class EnabledPairSteps {
     private EnabledPairSteps() {}
 
     /**
-     * Returns the steps that are not faults. The guest confirms a {@code WRITE} to its client if the
-     * step's third argument is 1.
+     * Returns the steps that are not faults. The guest confirms a {@code WRITE} to its client if
+     * the step's third argument is 1.
      */
     static List<Step> normalSteps(World world) {
         var steps = new ArrayList<Step>();

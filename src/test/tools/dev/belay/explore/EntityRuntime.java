@@ -1,7 +1,5 @@
 package dev.belay.explore;
 
-import dev.belay.decision.vm.state.OnlyCopy;
-import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.Decision;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmAction;
@@ -17,7 +15,8 @@ import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
-import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.placement.FutileFencing;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
@@ -92,8 +91,8 @@ final class EntityRuntime {
     }
 
     /**
-     * If the rule that forbids it is disabled, treats mere lease expiry as a
-     * confirmation that the server has terminated all its VMs.
+     * If the rule that forbids it is disabled, treats mere lease expiry as a confirmation that the
+     * server has terminated all its VMs.
      */
     private VmInput overstateProofIfRuleDisabled(VmState state, VmInput input) {
         var rule =
@@ -105,7 +104,8 @@ final class EntityRuntime {
                 ? new VmInput.FenceProved(
                         server,
                         incarnation,
-                        new FencingProof(FencingProof.Kind.VMS_TERMINATED, proof.detail(), proof.at()))
+                        new FencingProof(
+                                FencingProof.Kind.VMS_TERMINATED, proof.detail(), proof.at()))
                 : input;
     }
 

@@ -84,7 +84,7 @@ final class HypervisorModel {
     private boolean ignoresLease(QemuModel qemu) {
         return server.exemptions.isExempt(qemu)
                 || (qemu.role().isLockstepConfirmed()
-                && !server.config.isEnabled(Rule.ENFORCE_LEASE_IN_LOCKSTEP));
+                        && !server.config.isEnabled(Rule.ENFORCE_LEASE_IN_LOCKSTEP));
     }
 
     void extendDeadlinesOfIncarnation(World world, Incarnation incarnation, int deadline) {
@@ -313,7 +313,10 @@ final class HypervisorModel {
             return true;
         }
         world.diskCopies.claimDirectory(
-                server.index, server.config.vmIndex(replicaId.vm()), replicaId.epoch(), history::ownsDisksOfEpoch);
+                server.index,
+                server.config.vmIndex(replicaId.vm()),
+                replicaId.epoch(),
+                history::ownsDisksOfEpoch);
         boolean ready =
                 world.diskCopies.tryPrepareBoot(
                         server.index,

@@ -1,7 +1,7 @@
 package dev.belay.explore;
 
-import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
@@ -119,7 +119,8 @@ final class Invariants {
      */
     private static void checkExemption(World world, ReplicaId replicaId, int vmIndex) {
         if (world.config.disabledRules().isEmpty()
-                && !OnlyCopy.replica(world.journal.vmState(vmIndex)).equals(Optional.of(replicaId))) {
+                && !OnlyCopy.replica(world.journal.vmState(vmIndex))
+                        .equals(Optional.of(replicaId))) {
             throw new InvariantViolationException(
                     replicaId + " needs no lease although it can be replaced");
         }

@@ -1,8 +1,8 @@
 package dev.belay.explore;
 
 import dev.belay.decision.FencingProof;
-import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 
 /** Models an operator who starts a VM from an outdated disk copy (safety rule 35). */
@@ -30,7 +30,8 @@ record OutdatedCopyModel(World world, EntityRuntime runtime) {
                 forgeProofIfRuleDisabled(entity, state);
                 deliver(
                         entity,
-                        new VmInput.StartFromOutdatedCopy(name, firstEpoch.get(), vm.epoch(), vm.spec()));
+                        new VmInput.StartFromOutdatedCopy(
+                                name, firstEpoch.get(), vm.epoch(), vm.spec()));
                 return true;
             }
         }
@@ -48,10 +49,12 @@ record OutdatedCopyModel(World world, EntityRuntime runtime) {
 
     private void forgeProofIfRuleDisabled(EntityInstance entity, VmState state) {
         if (!world.config.isEnabled(Rule.PROOF_BEFORE_OUTDATED_COPY)) {
-            var proof = new FencingProof(FencingProof.Kind.VMS_TERMINATED, "assumed", world.wallTime());
+            var proof =
+                    new FencingProof(FencingProof.Kind.VMS_TERMINATED, "assumed", world.wallTime());
             ReplicaIds.current(state)
                     .map(id -> new VmInput.FenceProved(id.server(), id.incarnation(), proof))
-                    .ifPresent(input -> runtime.deliver(entity, input, EntityRuntime.AppendOutcome.COMMITTED));
+                    .ifPresent(input ->
+                            runtime.deliver(entity, input, EntityRuntime.AppendOutcome.COMMITTED));
         }
     }
 }

@@ -1,9 +1,9 @@
 package dev.belay.explore;
 
-import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;

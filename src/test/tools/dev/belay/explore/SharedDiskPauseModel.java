@@ -90,7 +90,9 @@ final class SharedDiskPauseModel {
 
     private List<QemuModel> guestsWithSharedDisks() {
         return server.config.hasSharedDisks()
-                ? server.hypervisor.qemus.stream().filter(qemu -> !qemu.role().hasNoGuest()).toList()
+                ? server.hypervisor.qemus.stream()
+                        .filter(qemu -> !qemu.role().hasNoGuest())
+                        .toList()
                 : List.of();
     }
 

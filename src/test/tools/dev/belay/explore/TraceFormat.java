@@ -1,6 +1,5 @@
 package dev.belay.explore;
 
-import dev.belay.model.WireNames;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
@@ -12,6 +11,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.WireNames;
 import java.util.Optional;
 
 /** Formats inputs and states concisely for traces and scenario logs. */

@@ -188,7 +188,10 @@ public record WorldConfig(
 
     VmSpec spec(VmName vm) {
         return VmSpec.of(vm, VM_MEMORY_MIB)
-                .withDisks(hasPairs() ? List.of(DISK) : hasLocalDisks ? List.of(LOCAL_DISK) : List.of())
+                .withDisks(
+                        hasPairs()
+                                ? List.of(DISK)
+                                : hasLocalDisks ? List.of(LOCAL_DISK) : List.of())
                 .withLevel(level)
                 .withPriority(0);
     }

@@ -9,7 +9,8 @@ package dev.belay.judge;
  * @param server the server that runs the VM, or "" if none was reported
  * @param fastPath whether the VM has a disk on the fast path
  */
-record VmStatusSample(long at, String vm, String level, String protection, String server, boolean fastPath) {
+record VmStatusSample(
+        long at, String vm, String level, String protection, String server, boolean fastPath) {
     /**
      * Returns whether the cluster reported the VM as ready for the next failure that its protection
      * level covers.

@@ -1,14 +1,14 @@
 package dev.belay.admin;
 
-import dev.belay.decision.vm.state.OutdatedCopies;
-import dev.belay.model.VmName;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern;
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Optional;
 

@@ -12,9 +12,9 @@ import java.util.Optional;
  *
  * @param role {@code server} (runs VMs) or {@code witness} (only votes)
  * @param state {@code up}, {@code maintenance}, {@code quarantined}, {@code unreachable}, {@code
- *     frozen} (fencing is suspended), {@code out-of-reach} (unreachable, but fencing it
- *     would recover no VM), {@code fencing}, {@code fenced} or {@code absent}
- *     (configured but never joined)
+ *     frozen} (fencing is suspended), {@code out-of-reach} (unreachable, but fencing it would
+ *     recover no VM), {@code fencing}, {@code fenced} or {@code absent} (configured but never
+ *     joined)
  * @param server the server's state in the cluster log; empty for a witness and for a server that
  *     was never admitted
  * @param clockAhead how far the node's clock is ahead of the local clock (negative if behind);

@@ -1,9 +1,7 @@
 package dev.belay.cluster;
 
-import dev.belay.decision.vm.placement.FutileFencing;
 import static java.util.stream.Collectors.toSet;
 
-import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
@@ -20,9 +18,10 @@ import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ValidityPeriod;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.placement.FailoverCapacity;
+import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
-import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.placement.VmPriority;
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;

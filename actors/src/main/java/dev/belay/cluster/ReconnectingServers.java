@@ -41,7 +41,6 @@ public final class ReconnectingServers extends Setup {
     private final Map<String, ProbeState> byAddress = new HashMap<>();
 
     /**
-     *
      * @param runId identifies the responding process, if any
      * @param now monotonic time
      */

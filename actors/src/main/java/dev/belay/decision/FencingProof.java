@@ -6,8 +6,8 @@ import java.time.Instant;
 /**
  * Confirmation that an incarnation (generation) of a server no longer runs any VMs, so that they
  * can safely start elsewhere. {@link Kind#LEASE} alone proves nothing about a lockstep replica,
- * which its peer can keep running (safety rule 14), or about a replica on the only disk
- * copy (safety rule 34).
+ * which its peer can keep running (safety rule 14), or about a replica on the only disk copy
+ * (safety rule 34).
  */
 public record FencingProof(Kind kind, String detail, Instant at) {
     public enum Kind {

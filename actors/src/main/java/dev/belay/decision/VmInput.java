@@ -192,8 +192,8 @@ public sealed interface VmInput {
     sealed interface PairNotification extends VmInput {}
 
     /**
-     * Mirrored writes or checkpoints repeatedly delay the guest, although its local disk is fast. This is
-     * reported for as long as it lasts.
+     * Mirrored writes or checkpoints repeatedly delay the guest, although its local disk is fast.
+     * This is reported for as long as it lasts.
      */
     record GuestDelayed(ReplicaId primary, ReplicaId peer) implements PairNotification {}
 

@@ -1,10 +1,10 @@
 package dev.belay.model;
 
-import java.util.function.LongConsumer;
-import java.util.function.Consumer;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 
 /** The progress of a job, in bytes. */
 public record ByteProgress(long doneBytes, long totalBytes) {
@@ -13,8 +13,7 @@ public record ByteProgress(long doneBytes, long totalBytes) {
     /**
      * Returns a listener that adds up block lengths and reports the running total after each block.
      */
-    public static LongConsumer accumulator(
-            long totalBytes, Consumer<ByteProgress> onProgress) {
+    public static LongConsumer accumulator(long totalBytes, Consumer<ByteProgress> onProgress) {
         var bytesRead = new AtomicLong();
         return blockLength ->
                 onProgress.accept(new ByteProgress(bytesRead.addAndGet(blockLength), totalBytes));

@@ -7,8 +7,8 @@ import java.lang.annotation.Target;
 
 /**
  * Preserves the original name of a renamed type, record component or enum constant in stored data,
- * messages and the API. Kryo orders components by name, so a rename without this annotation can silently swap
- * two values.
+ * messages and the API. Kryo orders components by name, so a rename without this annotation can
+ * silently swap two values.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.TYPE, ElementType.RECORD_COMPONENT, ElementType.FIELD})

@@ -13,7 +13,8 @@ import java.util.Optional;
  */
 public record DiskCopyStatus(
         Optional<Epoch> firstEpoch, List<String> diskNames, Optional<String> problem) {
-    public static final DiskCopyStatus MISSING = unusable(Optional.empty(), "its files are missing");
+    public static final DiskCopyStatus MISSING =
+            unusable(Optional.empty(), "its files are missing");
 
     public DiskCopyStatus {
         diskNames = List.copyOf(diskNames);

@@ -1,7 +1,7 @@
 package dev.belay.replica;
 
-import dev.belay.decision.DiskHistory;
 import dev.belay.cluster.version.QemuBuilds;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;

@@ -1,6 +1,5 @@
 package dev.belay.server;
 
-import dev.belay.replica.DiskCopyStatus;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
@@ -15,6 +14,7 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.FutureFailures;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;

@@ -1,6 +1,5 @@
 package dev.belay.decision;
 
-import dev.belay.decision.vm.state.OnlyCopy;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
@@ -24,6 +23,7 @@ import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmDecisionInvariants;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -372,7 +372,9 @@ class WalkTest {
 
     /** Lease expiry would leave a VM with one disk copy waiting forever (safety rule 34). */
     private static FencingProof proofFor(VmState state, ReplicaId replicaId) {
-        return OnlyCopy.replica(state).filter(copy -> copy.server().equals(replicaId.server())).isPresent()
+        return OnlyCopy.replica(state)
+                                .filter(copy -> copy.server().equals(replicaId.server()))
+                                .isPresent()
                         && VmStateMachine.vmOf(state).terminatingReplicas().isEmpty()
                 ? Samples.POWER_OFF_PROOF
                 : LEASE_EXPIRY_PROOF;
@@ -440,7 +442,9 @@ class WalkTest {
                     new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
             case 15 ->
                     new VmInput.FenceProved(
-                            replicaId.server(), replicaId.incarnation(), proofFor(state, replicaId));
+                            replicaId.server(),
+                            replicaId.incarnation(),
+                            proofFor(state, replicaId));
             case 16 -> new VmInput.BackOffElapsed(epoch);
             case 17 -> new VmInput.Stabilized(VmStateMachine.lastEpoch(state));
             case 18 -> new VmInput.Tick();

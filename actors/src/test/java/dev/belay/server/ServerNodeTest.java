@@ -220,7 +220,8 @@ class ServerNodeTest {
             var node = spawnAdmittedNode(leaseRenewer);
             var listener = hypervisorListener.get(60, TimeUnit.SECONDS);
             node.tell(new ServerNode.Leave());
-            assertThat(requestedStopMode.get(60, TimeUnit.SECONDS)).isEqualTo(StopMode.SERVER_SHUTDOWN);
+            assertThat(requestedStopMode.get(60, TimeUnit.SECONDS))
+                    .isEqualTo(StopMode.SERVER_SHUTDOWN);
 
             listener.accept(new ReplicaEvent.PoweredOff(Samples.ALPHA_REPLICA));
             listener.accept(new ReplicaEvent.Panicked(Samples.ALPHA_REPLICA));

@@ -1,13 +1,10 @@
 package dev.belay.backup;
 
-import dev.belay.model.ByteProgress;
 import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
 /** Length and SHA-256 of a file. */

@@ -31,7 +31,11 @@ public final class HostAddress {
 
     /** Returns a node's address, unless it is listed by host name or IPv6 address. */
     public static Optional<String> ipv4Of(NodeDirectory nodes, String name) {
-        return nodes.nodes().stream().filter(node -> node.name().value().equals(name)).map(NodeDirectory.Node::address).filter(HostAddress::isIpv4).findFirst();
+        return nodes.nodes().stream()
+                .filter(node -> node.name().value().equals(name))
+                .map(NodeDirectory.Node::address)
+                .filter(HostAddress::isIpv4)
+                .findFirst();
     }
 
     static boolean isIp(String address) {

@@ -72,7 +72,12 @@ final class KnownKeys {
         register(SettingType.oneOf("3", "5", "0"), "cluster.voters");
         register(new MebibytesSetting(), "server.memory-mib");
         register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");
-        register(SettingType.onOrOff(), "detour.allowed", "lease.change-terms", "mirror.drop-slow", "qemu.confine");
+        register(
+                SettingType.onOrOff(),
+                "detour.allowed",
+                "lease.change-terms",
+                "mirror.drop-slow",
+                "qemu.confine");
         register(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
         register(DurationSetting.typicallyMinutesOrHours(), "calm.cool-down");
         register(

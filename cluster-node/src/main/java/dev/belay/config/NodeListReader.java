@@ -55,7 +55,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
         }
         try {
             return SavedMembers.read(Path.of(config.getString("belay.node.data-dir")))
-                    .filter(saved -> config.getList(NODES_KEY).isEmpty() || saved.recoveryId().isPresent());
+                    .filter(saved ->
+                            config.getList(NODES_KEY).isEmpty() || saved.recoveryId().isPresent());
         } catch (IOException e) {
             errors.addTransient(config, NODES_KEY, String.valueOf(e.getMessage()));
             return Optional.empty();

@@ -1,6 +1,5 @@
 package dev.belay.config;
 
-import java.util.UUID;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
@@ -26,6 +25,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
@@ -81,7 +81,9 @@ public final class NodeSettings {
 
     /** Returns the cluster log's directory. Each recovery starts a new one. */
     public Path journalDir(Optional<UUID> recoveryId) {
-        return dataDir().resolve("journal").resolve(recoveryId.map(id -> "recovered-" + id).orElse(""));
+        return dataDir()
+                .resolve("journal")
+                .resolve(recoveryId.map(id -> "recovered-" + id).orElse(""));
     }
 
     /** Returns the actor system's name. Pekko rejects nodes that use a different name. */

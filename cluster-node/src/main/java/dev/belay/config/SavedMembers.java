@@ -1,12 +1,5 @@
 package dev.belay.config;
 
-import java.time.temporal.ChronoUnit;
-import java.util.stream.Collectors;
-import java.util.HashSet;
-import java.time.Instant;
-import dev.belay.decision.membership.MemberList;
-import java.util.Set;
-import java.util.UUID;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -14,15 +7,22 @@ import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigValueFactory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.model.ServerName;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
  * A node's local copy of the cluster's member list. The node needs this copy at startup, before it
@@ -38,7 +38,13 @@ import java.util.Optional;
  *     overrides the journal's until the two agree.
  */
 public record SavedMembers(
-        ServerName self, boolean isFounding, String raftId, long revision, List<Member> nodes, Optional<UUID> recoveryId, Set<ServerName> movedNodes) {
+        ServerName self,
+        boolean isFounding,
+        String raftId,
+        long revision,
+        List<Member> nodes,
+        Optional<UUID> recoveryId,
+        Set<ServerName> movedNodes) {
     private static final String FILE_NAME = "cluster.json";
 
     public SavedMembers {
@@ -50,7 +56,13 @@ public record SavedMembers(
     public static SavedMembers forFounder(ServerName name, String address) {
         var raftId = name.value();
         return new SavedMembers(
-                name, true, raftId, 0, List.of(new Member(name, false, address, raftId)), Optional.empty(), Set.of());
+                name,
+                true,
+                raftId,
+                0,
+                List.of(new Member(name, false, address, raftId)),
+                Optional.empty(),
+                Set.of());
     }
 
     public static SavedMembers fromJoinResponse(ServerName name, Config response) {
@@ -61,7 +73,14 @@ public record SavedMembers(
                         .filter(node -> node.name().equals(name))
                         .map(Member::raftId)
                         .findFirst();
-        return new SavedMembers(name, false, raftId.orElse(""), response.getLong("changes"), nodes, parseRecoveryId(response), Set.of());
+        return new SavedMembers(
+                name,
+                false,
+                raftId.orElse(""),
+                response.getLong("changes"),
+                nodes,
+                parseRecoveryId(response),
+                Set.of());
     }
 
     static boolean existsIn(Path dataDir) {
@@ -89,14 +108,20 @@ public record SavedMembers(
                                     .map(SavedMembers::parseMember)
                                     .toList(),
                             parseRecoveryId(config),
-                            config.hasPath("moved") ? config.getStringList("moved").stream().map(ServerName::new).collect(Collectors.toSet()) : Set.of()));
+                            config.hasPath("moved")
+                                    ? config.getStringList("moved").stream()
+                                            .map(ServerName::new)
+                                            .collect(Collectors.toSet())
+                                    : Set.of()));
         } catch (ConfigException | IllegalArgumentException e) {
             throw new IOException("Invalid node list in %s: %s".formatted(file, e.getMessage()), e);
         }
     }
 
     private static Optional<UUID> parseRecoveryId(Config config) {
-        return config.hasPath("recoveryId") ? Optional.of(UUID.fromString(config.getString("recoveryId"))) : Optional.empty();
+        return config.hasPath("recoveryId")
+                ? Optional.of(UUID.fromString(config.getString("recoveryId")))
+                : Optional.empty();
     }
 
     private static Member parseMember(Config node) {
@@ -117,7 +142,10 @@ public record SavedMembers(
     }
 
     public Optional<String> addressOf(ServerName name) {
-        return nodes.stream().filter(node -> node.name().equals(name)).map(Member::address).findFirst();
+        return nodes.stream()
+                .filter(node -> node.name().equals(name))
+                .map(Member::address)
+                .findFirst();
     }
 
     public SavedMembers withRaftId(String newRaftId) {
@@ -128,23 +156,45 @@ public record SavedMembers(
     public SavedMembers withAddresses(Map<ServerName, String> addresses) {
         var moved = new HashSet<>(movedNodes);
         moved.addAll(addresses.keySet());
-        var updated = nodes.stream().map(node -> node.withAddress(addresses.getOrDefault(node.name(), node.address()))).toList();
+        var updated =
+                nodes.stream()
+                        .map(node ->
+                                node.withAddress(
+                                        addresses.getOrDefault(node.name(), node.address())))
+                        .toList();
         return new SavedMembers(self, isFounding, raftId, revision, updated, recoveryId, moved);
     }
 
-    /** Returns a copy of the journal's list, with the new addresses that the journal still lacks. */
+    /**
+     * Returns a copy of the journal's list, with the new addresses that the journal still lacks.
+     */
     public SavedMembers updatedFrom(MemberList members) {
-        var overrides = nodes.stream()
-                .filter(node -> movedNodes.contains(node.name()))
-                .filter(node -> members.node(node.name()).filter(logged -> !logged.address().equals(node.address())).isPresent())
-                .collect(Collectors.toMap(Member::name, Member::address));
-        return new SavedMembers(self, false, raftId, members.version(), members.nodes(), recoveryId, Set.of()).withAddresses(overrides);
+        var overrides =
+                nodes.stream()
+                        .filter(node -> movedNodes.contains(node.name()))
+                        .filter(node ->
+                                members.node(node.name())
+                                        .filter(logged -> !logged.address().equals(node.address()))
+                                        .isPresent())
+                        .collect(Collectors.toMap(Member::name, Member::address));
+        return new SavedMembers(
+                        self,
+                        false,
+                        raftId,
+                        members.version(),
+                        members.nodes(),
+                        recoveryId,
+                        Set.of())
+                .withAddresses(overrides);
     }
 
     /** Writes the list, and keeps the previous file under a name that includes the time. */
     public void writeWithBackup(Path dataDir) throws IOException {
         if (existsIn(dataDir)) {
-            DurableFile.write(dataDir.resolve(FILE_NAME + ".before-" + Instant.now().truncatedTo(ChronoUnit.MILLIS)), Files.readString(dataDir.resolve(FILE_NAME)));
+            DurableFile.write(
+                    dataDir.resolve(
+                            FILE_NAME + ".before-" + Instant.now().truncatedTo(ChronoUnit.MILLIS)),
+                    Files.readString(dataDir.resolve(FILE_NAME)));
         }
         write(dataDir);
     }
@@ -170,9 +220,15 @@ public record SavedMembers(
                                 "founds", isFounding,
                                 "vote", raftId,
                                 "changes", revision,
-                                "moved", movedNodes.stream().map(ServerName::value).sorted().toList(),
+                                "moved",
+                                        movedNodes.stream()
+                                                .map(ServerName::value)
+                                                .sorted()
+                                                .toList(),
                                 "nodes", entries))
-                .withValue("recoveryId", ConfigValueFactory.fromAnyRef(recoveryId.map(UUID::toString).orElse(null)))
+                .withValue(
+                        "recoveryId",
+                        ConfigValueFactory.fromAnyRef(recoveryId.map(UUID::toString).orElse(null)))
                 .render(ConfigRenderOptions.concise().setFormatted(true));
     }
 

@@ -21,8 +21,8 @@ import org.apache.pekko.actor.typed.ActorSystem;
  * The services that a running node provides to features. HTTP handlers get only an {@link
  * ApiContext}.
  *
- * @param isStartupReplayDone whether this node has read all events that were committed before the node
- *     started
+ * @param isStartupReplayDone whether this node has read all events that were committed before the
+ *     node started
  * @param inspector empty on a witness
  */
 public record NodeContext(

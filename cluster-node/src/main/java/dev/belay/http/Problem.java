@@ -1,8 +1,8 @@
 package dev.belay.http;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Locale;
 import java.util.Map;
 

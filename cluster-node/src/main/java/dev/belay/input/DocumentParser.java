@@ -69,7 +69,8 @@ public final class DocumentParser {
         var summary =
                 Optional.ofNullable(e.getOriginalMessage())
                         .flatMap(message -> message.lines().findFirst())
-                        .map(firstLine -> firstLine.replaceAll(": enable `.*| \\([^(]*\\[Source: .*", ""))
+                        .map(firstLine ->
+                                firstLine.replaceAll(": enable `.*| \\([^(]*\\[Source: .*", ""))
                         .orElse("syntax error");
         var location = e.getLocation();
         return FieldReader.toDisplayText(summary, 200)

@@ -1,8 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.decision.vm.state.OutdatedCopies;
-import dev.belay.model.VmName;
-import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
@@ -12,6 +9,7 @@ import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ApiExposureTracker;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.PeerClockMonitor;
+import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.Singleton;
@@ -21,11 +19,13 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.StatusSources;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.List;
 import java.util.Locale;
@@ -97,8 +97,7 @@ record ClusterStatusReader(
 
     /**
      * Describes a node. The status "out-of-reach" means that the node is unreachable, but that
-     * fencing it would recover no VM. The status "frozen" means that fencing is
-     * suspended.
+     * fencing it would recover no VM. The status "frozen" means that fencing is suspended.
      */
     NodeInfo nodeInfo(Node node, Optional<ServerState> state) {
         boolean isReachable = isReachable(node);

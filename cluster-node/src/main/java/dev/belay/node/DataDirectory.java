@@ -1,11 +1,10 @@
 package dev.belay.node;
 
-import dev.belay.config.NodeSettings;
-import java.util.Optional;
-import dev.belay.config.SavedMembers;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.config.NodeSettings;
 import dev.belay.config.NodeStartupException;
+import dev.belay.config.SavedMembers;
 import dev.belay.installed.RequiredClusterVersion;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
@@ -14,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
@@ -110,14 +110,21 @@ final class DataDirectory {
 
     /** Prevents two processes from acting as the same node. */
     private static void lock(Path directory) throws IOException {
-        LOCK_CHANNELS.add(tryLock(directory).orElseThrow(() -> new NodeStartupException(
-                    "Data directory %s is in use by another process. Stop that process, or give this node its own directory"
-                            .formatted(directory))));
+        LOCK_CHANNELS.add(
+                tryLock(directory)
+                        .orElseThrow(() ->
+                                new NodeStartupException(
+                                        "Data directory %s is in use by another process. Stop that process, or give this node its own directory"
+                                                .formatted(directory))));
     }
 
     /** Returns the channel that holds the lock, or empty if another process has the lock. */
     static Optional<FileChannel> tryLock(Path directory) throws IOException {
-        var channel = FileChannel.open(directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        var channel =
+                FileChannel.open(
+                        directory.resolve("lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
         if (channel.tryLock() == null) {
             channel.close();
             return Optional.empty();
@@ -125,7 +132,9 @@ final class DataDirectory {
         return Optional.of(channel);
     }
 
-    /** Rejects settings that were read before the lock's previous holder changed the member list. */
+    /**
+     * Rejects settings that were read before the lock's previous holder changed the member list.
+     */
     static void requireCurrentMembers(NodeSettings settings) {
         try {
             if (!SavedMembers.read(settings.dataDir()).equals(settings.savedMembers())) {

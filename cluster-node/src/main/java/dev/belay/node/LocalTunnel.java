@@ -1,12 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.tunnel.TunnelAddressCheck;
-import java.io.IOException;
-import org.slf4j.LoggerFactory;
-import java.nio.file.Path;
-import dev.belay.tunnel.TunnelPeer;
-import dev.belay.tunnel.TunnelPlan;
-import java.util.function.UnaryOperator;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.os.PeriodicTask;
@@ -14,16 +7,23 @@ import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.tunnel.SystemTools;
 import dev.belay.tunnel.Tunnel;
+import dev.belay.tunnel.TunnelAddressCheck;
 import dev.belay.tunnel.TunnelFirewall;
+import dev.belay.tunnel.TunnelPeer;
+import dev.belay.tunnel.TunnelPlan;
 import dev.belay.tunnel.WireGuard;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.slf4j.LoggerFactory;
 
 /** Sets up this node's end of the WireGuard tunnel that encrypts cluster traffic. */
 public final class LocalTunnel {
@@ -60,7 +60,15 @@ public final class LocalTunnel {
                         new TunnelFirewall(
                                 LocalTunnel::runCommand, firewallPorts(settings, localAddress)));
         // An operator may have changed addresses in the node list while this node was stopped.
-        updatePeers(settings, peers -> peers.stream().map(peer -> HostAddress.ipv4Of(settings.nodeDirectory(), peer.name()).map(peer::withAddress).orElse(peer)).toList());
+        updatePeers(
+                settings,
+                peers ->
+                        peers.stream()
+                                .map(peer ->
+                                        HostAddress.ipv4Of(settings.nodeDirectory(), peer.name())
+                                                .map(peer::withAddress)
+                                                .orElse(peer))
+                                .toList());
         tunnel.start();
         if (HostAddress.isIpv4(settings.self().address())) {
             TunnelAddressCheck.run(LocalTunnel::runCommand, settings.self().address());
@@ -87,10 +95,12 @@ public final class LocalTunnel {
             var plan = TunnelPlan.read(peersFile(settings));
             var peers = change.apply(plan.peers());
             if (!peers.equals(plan.peers())) {
-                new TunnelPlan(plan.version(), peers, plan.portsClosed()).write(peersFile(settings));
+                new TunnelPlan(plan.version(), peers, plan.portsClosed())
+                        .write(peersFile(settings));
             }
         } catch (IOException e) {
-            LoggerFactory.getLogger(LocalTunnel.class).warn("cannot update the tunnel peer list: {}", e.getMessage());
+            LoggerFactory.getLogger(LocalTunnel.class)
+                    .warn("cannot update the tunnel peer list: {}", e.getMessage());
         }
     }
 

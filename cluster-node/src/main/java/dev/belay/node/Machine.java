@@ -1,7 +1,7 @@
 package dev.belay.node;
 
-import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.cluster.liveness.PeerQemuBuildsPoller;
 import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;

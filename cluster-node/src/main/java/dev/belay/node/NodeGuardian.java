@@ -310,11 +310,11 @@ final class NodeGuardian {
                                                                         new ServerInput.SignedOff(
                                                                                 incarnation))),
                                         (vm, input) -> {
- if (slowPeers.shouldForward(input)) {
+                                            if (slowPeers.shouldForward(input)) {
                                                 entityRef(sharding, VmEntity.KEY, vm.value())
                                                         .tell(new VmEntity.DeliverInput(input));
-}
-},
+                                            }
+                                        },
                                         onPeerLost ->
                                                 PairHeartbeats.create(
                                                         settings.lockstepHeartbeatTimeout(),
@@ -324,7 +324,10 @@ final class NodeGuardian {
                                                         onPeerLost),
                                         ServerHealth.create(
                                                 new ServerHealth.Dependencies(
-                                                        Sensors.of(settings, services.uplinks(), slowPeers),
+                                                        Sensors.of(
+                                                                settings,
+                                                                services.uplinks(),
+                                                                slowPeers),
                                                         settings.duration("calm.cool-down"),
                                                         wiring::failoverCandidates,
                                                         services.hypervisor().inspector()

@@ -1,8 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.cluster.liveness.RunningReplicaCheck;
-import dev.belay.replica.ReplicaStatus;
-import dev.belay.model.ReplicaId;
 import static java.util.stream.Collectors.toMap;
 
 import dev.belay.cluster.ClusterModel;
@@ -18,6 +15,7 @@ import dev.belay.cluster.liveness.ApiExposureTracker;
 import dev.belay.cluster.liveness.FallbackLeaseAuthority;
 import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.liveness.PeerClockMonitor;
+import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.config.Manual;
@@ -35,6 +33,7 @@ import dev.belay.fencing.FenceAgentReport;
 import dev.belay.http.TaskRegistry;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.node.NodeGuardian.ServerServices;
 import dev.belay.os.Await;
@@ -50,6 +49,7 @@ import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.voter.JournalSettings.BootstrapMode;
 import dev.belay.qemu.host.KvmCheck;
 import dev.belay.replica.EpochFloorStore;
+import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.ServerInspector;
 import dev.belay.server.IncarnationFile;
 import dev.belay.server.ServerNode;
@@ -152,8 +152,8 @@ public final class RunningNode {
                         disarmCountdown);
         serverServices.ifPresent(services ->
                 livenessPort.setQemuBuilds(services.hypervisor().inspector().qemuBuilds()));
-        serverServices.ifPresent(
-                services -> RunningReplicaCheck.answerOn(livenessPort, () -> runningReplicaIds(services)));
+        serverServices.ifPresent(services ->
+                RunningReplicaCheck.answerOn(livenessPort, () -> runningReplicaIds(services)));
         var endpoint = settings.httpEndpoint();
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());

@@ -1,7 +1,5 @@
 package dev.belay.node;
 
-import java.util.function.Predicate;
-import java.util.ArrayList;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.liveness.LinkExerciser;
 import dev.belay.config.NodeSettings;
@@ -13,9 +11,11 @@ import dev.belay.qemu.disk.DiskSpeedSensor;
 import dev.belay.qemu.network.LinkSpeedSensor;
 import dev.belay.server.Sensor;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** Sets up the measurements by which the cluster drops a VM's slow peer (safety rule 37). */
@@ -32,12 +32,16 @@ final class SlowPeerDetection {
     private final DiskSpeedSensor disk;
     private final LinkExerciser exerciser;
 
-    SlowPeerDetection(NodeSettings settings, Supplier<ClusterView> view, IntSupplier clusterVersion) {
+    SlowPeerDetection(
+            NodeSettings settings, Supplier<ClusterView> view, IntSupplier clusterVersion) {
         boolean isWanted = settings.isEnabled("mirror.drop-slow");
         this.nodes = settings.nodeDirectory();
         this.view = view;
         this.isEnabled = () -> isWanted && clusterVersion.getAsInt() >= MIN_CLUSTER_VERSION;
-        this.disk = new DiskSpeedSensor(settings.disksDir(), () -> !recorded(Component.Kind.DISK_SPEED::equals).isEmpty());
+        this.disk =
+                new DiskSpeedSensor(
+                        settings.disksDir(),
+                        () -> !recorded(Component.Kind.DISK_SPEED::equals).isEmpty());
         this.exerciser = new LinkExerciser(settings.livenessPorts().node());
     }
 
@@ -61,7 +65,8 @@ final class SlowPeerDetection {
      * that: if both disks slow down together, one of them is reported first.
      */
     boolean shouldForward(VmInput input) {
-        return !(input instanceof VmInput.GuestDelayed) || (isEnabled.getAsBoolean() && disk.isFast());
+        return !(input instanceof VmInput.GuestDelayed)
+                || (isEnabled.getAsBoolean() && disk.isFast());
     }
 
     /** Returns this server's components in the cluster log, which has only the slow speeds. */
@@ -78,7 +83,8 @@ final class SlowPeerDetection {
                 .forEach(peer -> exerciser.exercise(peer.address()));
     }
 
-    private Sensor whenEnabled(Sensor sensor, Predicate<Component.Kind> kinds, Supplier<List<Component>> readings) {
+    private Sensor whenEnabled(
+            Sensor sensor, Predicate<Component.Kind> kinds, Supplier<List<Component>> readings) {
         return new Sensor() {
             private long polls;
 
@@ -104,7 +110,9 @@ final class SlowPeerDetection {
                 // Clear what is no longer measured, such as the link to a removed server.
                 for (var old : recorded(kinds)) {
                     if (result.stream().noneMatch(old::isSameComponent)) {
-                        result.add(new Component(old.kind(), old.name(), Component.Health.HEALTHY, ""));
+                        result.add(
+                                new Component(
+                                        old.kind(), old.name(), Component.Health.HEALTHY, ""));
                     }
                 }
                 return result;

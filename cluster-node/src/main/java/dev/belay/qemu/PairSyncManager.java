@@ -1,9 +1,5 @@
 package dev.belay.qemu;
 
-import java.util.concurrent.atomic.AtomicInteger;
-import dev.belay.os.BootClock;
-import dev.belay.os.Await;
-import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
@@ -13,6 +9,8 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
+import dev.belay.os.Await;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.migration.MigrationSource;
@@ -26,6 +24,7 @@ import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.CopyTimeEstimator;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -37,6 +36,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -329,7 +329,10 @@ final class PairSyncManager {
     private void endLeaseExemption(PairMember member) throws IOException {
         var replica = member.replica();
         replica.leaseExemption()
-                .end(member.state().peer().epoch(), packetFilter, () -> awaitLease(replica.replicaId()));
+                .end(
+                        member.state().peer().epoch(),
+                        packetFilter,
+                        () -> awaitLease(replica.replicaId()));
     }
 
     private long awaitLease(ReplicaId primary) {

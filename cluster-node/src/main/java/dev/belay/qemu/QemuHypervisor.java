@@ -54,7 +54,10 @@ public final class QemuHypervisor implements AutoCloseable {
      *     be downgraded below that version.
      */
     public QemuHypervisor(
-            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion, LinkMeter linkMeter) {
+            QemuSettings settings,
+            PeerQemuBuilds peerBuilds,
+            IntSupplier clusterVersion,
+            LinkMeter linkMeter) {
         this.context = HypervisorContext.of(settings, peerBuilds, clusterVersion);
         var prober = new QemuProber(context.installations(), clusterVersion);
         this.pairRegistry =

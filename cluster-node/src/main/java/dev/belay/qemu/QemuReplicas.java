@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.model.Epoch;
@@ -11,6 +10,7 @@ import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.mirror.DiskResize;
+import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;

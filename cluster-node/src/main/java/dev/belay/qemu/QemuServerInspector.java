@@ -1,9 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.disk.DiskCopyInspection;
-import dev.belay.replica.DiskCopyStatus;
-import dev.belay.decision.DiskHistory;
 import dev.belay.cluster.version.QemuBuilds;
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
@@ -15,6 +13,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskCopyInspection;
 import dev.belay.qemu.disk.DiskCopyInventory;
 import dev.belay.qemu.libvirt.DomainClaim;
 import dev.belay.qemu.libvirt.TrialStart;
@@ -24,6 +23,7 @@ import dev.belay.qemu.runtime.ConsoleLogs;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;

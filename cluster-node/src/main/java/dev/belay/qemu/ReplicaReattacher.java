@@ -251,9 +251,7 @@ final class ReplicaReattacher {
         }
     }
 
-    /**
-     * Rolls back a sync that a node restart interrupted.
-     */
+    /** Rolls back a sync that a node restart interrupted. */
     private void rollBackInterruptedSync(PairMember member) {
         try {
             context.workQueue()

@@ -1,8 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.disk.DiskCopyPaths;
-import dev.belay.qemu.disk.IntactDisks;
-import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
@@ -13,7 +10,9 @@ import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.migration.MigrationTarget;
@@ -25,6 +24,7 @@ import dev.belay.qemu.pair.ChecksumProvider;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.BootIndexes;
 import dev.belay.qemu.replica.CloudInitSeedIso;
+import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.LibvirtGuest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
@@ -416,7 +416,8 @@ final class ReplicaStartSequence {
     private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose)
             throws IOException {
         if (replica.spec().isMirrored()) {
-            IntactDisks.prepareExport(new DiskCopyPaths(settings), replica.spec().name(), clusterVersion)
+            IntactDisks.prepareExport(
+                            new DiskCopyPaths(settings), replica.spec().name(), clusterVersion)
                     .ifPresent(file -> exporterQmp.exportFile(IntactDisks.EXPORT_NAME, file));
         }
         FlushCounter.export(settings, replica, exporterQmp, clusterVersion);

@@ -54,13 +54,12 @@ final class ReplicaTerminator {
         return context.workQueue().runExclusively(vm, () -> terminateUpTo(vm, maxEpoch, mode));
     }
 
-    /**
-     * Kills the replica or shortens a shutdown in progress, depending on the mode.
-     */
+    /** Kills the replica or shortens a shutdown in progress, depending on the mode. */
     private static void hastenShutdown(Replica replica, StopMode mode) {
         switch (mode) {
             case SHUTDOWN -> {}
-            case SERVER_SHUTDOWN -> replica.powerButton().shortenTimeout(StopMode.SERVER_SHUTDOWN_TIMEOUT);
+            case SERVER_SHUTDOWN ->
+                    replica.powerButton().shortenTimeout(StopMode.SERVER_SHUTDOWN_TIMEOUT);
             case KILL -> replica.killMainProcess();
         }
     }

@@ -1,12 +1,12 @@
 package dev.belay.setup;
 
-import dev.belay.config.InvalidConfigException;
-import dev.belay.config.NodeStartupException;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.config.HostAddress;
+import dev.belay.config.InvalidConfigException;
 import dev.belay.config.Manual;
+import dev.belay.config.NodeStartupException;
 import dev.belay.config.SavedMembers;
 import dev.belay.model.ServerName;
 import dev.belay.node.NodeCommand;
@@ -54,7 +54,11 @@ final class LocalHost {
         try {
             action.run();
             return 0;
-        } catch (SetupException | IOException | ConfigException | InvalidConfigException | NodeStartupException e) {
+        } catch (SetupException
+                | IOException
+                | ConfigException
+                | InvalidConfigException
+                | NodeStartupException e) {
             err.println("belay: " + e.getMessage());
             err.flush();
             return 1;

@@ -1,28 +1,28 @@
 package dev.belay.setup;
 
-import java.io.IOException;
-import java.time.Instant;
-import dev.belay.model.JournalEvent;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Map;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipStateMachine;
-import dev.belay.persistence.raft.OfflineJournal;
-import org.apache.pekko.persistence.typed.PersistenceId;
 import dev.belay.decision.membership.RecoveryEvents;
-import dev.belay.server.ServerEntity;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
-import dev.belay.cluster.Singletons;
-import java.util.TreeMap;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.model.JournalEvent;
+import dev.belay.persistence.raft.OfflineJournal;
+import dev.belay.server.ServerEntity;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.apache.pekko.persistence.typed.PersistenceId;
 
 /** Replays a copy of the cluster log, and appends the events of a recovery to that copy. */
 final class RecoveredState {
@@ -47,8 +47,13 @@ final class RecoveredState {
 
     private void apply(String id, Object event) {
         switch (event) {
-            case VmEvent change -> vms.put(id, VmEventHandler.apply(vms.getOrDefault(id, VmEventHandler.INITIAL_STATE), change));
-            case ServerEvent change -> servers.put(id, ServerEventApplier.apply(server(id), change));
+            case VmEvent change ->
+                    vms.put(
+                            id,
+                            VmEventHandler.apply(
+                                    vms.getOrDefault(id, VmEventHandler.INITIAL_STATE), change));
+            case ServerEvent change ->
+                    servers.put(id, ServerEventApplier.apply(server(id), change));
             case MembershipEvent change -> members = MembershipStateMachine.apply(members, change);
             default -> {}
         }
@@ -59,7 +64,8 @@ final class RecoveredState {
     }
 
     /** Stops all VMs, fences all servers, and makes the survivor the only member. */
-    void recover(ServerState.Server survivor, String address, List<Node> lostNodes, Instant at) throws IOException {
+    void recover(ServerState.Server survivor, String address, List<Node> lostNodes, Instant at)
+            throws IOException {
         journal.upgradeToNewestVersion();
         for (var id : List.copyOf(vms.keySet())) {
             if (vms.get(id) instanceof VmState.Present vm) {
@@ -77,7 +83,9 @@ final class RecoveredState {
         }
         append(survivorId, RecoveryEvents.resetSurvivor(server(survivorId), survivor, at));
         var member = new MemberList.Member(name, false, address, name.value());
-        append(Singletons.MEMBERS.persistenceId(), List.of(new MembershipEvent.ClusterRecovered(at, member, List.copyOf(lostNames))));
+        append(
+                Singletons.MEMBERS.persistenceId(),
+                List.of(new MembershipEvent.ClusterRecovered(at, member, List.copyOf(lostNames))));
     }
 
     private void append(String id, List<? extends JournalEvent> events) throws IOException {
@@ -88,7 +96,10 @@ final class RecoveredState {
     }
 
     List<Vm> vms() {
-        return vms.values().stream().filter(VmState.Present.class::isInstance).map(state -> ((VmState.Present) state).vm()).toList();
+        return vms.values().stream()
+                .filter(VmState.Present.class::isInstance)
+                .map(state -> ((VmState.Present) state).vm())
+                .toList();
     }
 
     MemberList members() {

@@ -1,7 +1,5 @@
 package dev.belay.http;
 
-import dev.belay.replica.DiskCopyStatus;
-import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -54,6 +52,7 @@ import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.FailureForecaster;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -96,6 +95,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
@@ -576,7 +576,8 @@ public final class FakeCluster
     public volatile Optional<BackupPlans> backupPlansOverride = Optional.empty();
 
     /**
-     * Records the parameters, and replays {@link #streamOutput} as the progress stream. The screenshot endpoint is used because its stream is finite.
+     * Records the parameters, and replays {@link #streamOutput} as the progress stream. The
+     * screenshot endpoint is used because its stream is finite.
      */
     public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {

@@ -2,7 +2,6 @@ package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.feature.vm.OutdatedCopiesView;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.admin.Readiness;
@@ -33,6 +32,7 @@ import dev.belay.feature.status.OverviewView;
 import dev.belay.feature.vm.DiskFileView;
 import dev.belay.feature.vm.DiskResource;
 import dev.belay.feature.vm.FailoverView;
+import dev.belay.feature.vm.OutdatedCopiesView;
 import dev.belay.feature.vm.VmView;
 import dev.belay.model.DesiredState;
 import dev.belay.model.VmName;

@@ -1,7 +1,5 @@
 package dev.belay.input;
 
-import java.util.Map;
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
@@ -10,6 +8,8 @@ import dev.belay.http.Json;
 import dev.belay.model.WireName;
 import dev.belay.qemu.host.StoredJson;
 import java.io.IOException;
+import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -116,7 +116,10 @@ class ReleasedFilesTest {
 
     private static List<String> memberNames(Class<?> type) {
         return type.isEnum()
-                ? Stream.of(type.getEnumConstants()).map(constant -> WireNames.of((Enum<?>) constant)).sorted().toList()
+                ? Stream.of(type.getEnumConstants())
+                        .map(constant -> WireNames.of((Enum<?>) constant))
+                        .sorted()
+                        .toList()
                 : Stream.of(type.getRecordComponents()).map(WireNames::of).toList();
     }
 

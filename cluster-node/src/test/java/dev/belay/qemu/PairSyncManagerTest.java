@@ -1,9 +1,9 @@
 package dev.belay.qemu;
 
-import dev.belay.cluster.liveness.LinkMeter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;

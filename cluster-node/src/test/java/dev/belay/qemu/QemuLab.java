@@ -172,12 +172,13 @@ public final class QemuLab implements AutoCloseable {
 
     private QemuHypervisor createHypervisor() {
         var instance = new QemuHypervisor(settings);
-        instance.replicas().setListener(event -> {
-            // Delays depend on the machine's load, and are not failures.
-            if (!(event instanceof ReplicaEvent.GuestDelayed)) {
-                events.add(event);
-            }
-        });
+        instance.replicas()
+                .setListener(event -> {
+                    // Delays depend on the machine's load, and are not failures.
+                    if (!(event instanceof ReplicaEvent.GuestDelayed)) {
+                        events.add(event);
+                    }
+                });
         instance.replicas()
                 .extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
         return instance;

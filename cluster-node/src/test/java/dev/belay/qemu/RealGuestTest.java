@@ -96,7 +96,8 @@ class RealGuestTest {
         awaitResult(replicas.start(replicaId, specWithoutOs, DiskHistory.NONE));
 
         var killReason =
-                awaitResult(replicas.stop(replicaId.vm(), replicaId.epoch(), StopMode.SERVER_SHUTDOWN));
+                awaitResult(
+                        replicas.stop(replicaId.vm(), replicaId.epoch(), StopMode.SERVER_SHUTDOWN));
 
         assertThat(killReason.orElseThrow())
                 .matches("killed after 3\\d s: the guest did not shut down");

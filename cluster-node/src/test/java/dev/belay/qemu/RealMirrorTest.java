@@ -4,13 +4,13 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.qemu.disk.DiskCopyFiles;
-import dev.belay.qemu.disk.DiskCopyInspection;
-import dev.belay.model.Epoch;
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskCopyInspection;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
@@ -379,10 +379,18 @@ class RealMirrorTest {
         lab.start(lab.a, 1);
 
         var address = prepareMirror(2);
-        assertThat(DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN).problem()).isEmpty();
+        assertThat(DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN).problem())
+                .isEmpty();
 
-        awaitResult(lab.a.hypervisor().pairs().sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
-        assertThat(DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN).problem().orElseThrow())
+        awaitResult(
+                lab.a
+                        .hypervisor()
+                        .pairs()
+                        .sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
+        assertThat(
+                        DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN)
+                                .problem()
+                                .orElseThrow())
                 .contains("incomplete");
     }
 

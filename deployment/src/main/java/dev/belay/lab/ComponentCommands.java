@@ -1,16 +1,14 @@
 package dev.belay.lab;
 
-import picocli.CommandLine.Mixin;
-import java.util.concurrent.Callable;
 import dev.belay.lab.ComponentFault.Component;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * The {@code belay lab} subcommands that break and repair a node's disk or network links.
- */
+/** The {@code belay lab} subcommands that break and repair a node's disk or network links. */
 final class ComponentCommands {
     private ComponentCommands() {}
 

@@ -1,16 +1,16 @@
 package dev.belay.lab;
 
-import java.time.Duration;
 import dev.belay.lab.ComponentFault.Component;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
 /**
- * Breaks and repairs the disks and network links of the nodes in a {@link Lab}. Each node's
- * active faults are recorded in its {@link FaultMarkers}.
+ * Breaks and repairs the disks and network links of the nodes in a {@link Lab}. Each node's active
+ * faults are recorded in its {@link FaultMarkers}.
  */
 final class ComponentFaultInjector {
     private static final int CONGESTED_MBPS = 50;
@@ -176,7 +176,8 @@ final class ComponentFaultInjector {
 
     private void reinjectAfterPowerCut(String node, ComponentFault fault) {
         switch (fault) {
-            case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT, LINK_CONGESTED, LINK_DISTANT -> inject(node, fault);
+            case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT, LINK_CONGESTED, LINK_DISTANT ->
+                    inject(node, fault);
             case DISK_ERROR, DISK_FULL, DISK_READ_ONLY, DISK_SLOW, LINK_LOSSY -> {}
         }
     }

@@ -1,9 +1,9 @@
 package dev.belay.lab;
 
-import java.util.List;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.UUID;
 
 /**

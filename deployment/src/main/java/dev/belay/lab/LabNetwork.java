@@ -271,7 +271,9 @@ final class LabNetwork {
                         .map(set ->
                                 portRemovalCommands(set, node)
                                         + setCommand(
-                                                "add", set, ports(node).map(port -> port + timeout)))
+                                                "add",
+                                                set,
+                                                ports(node).map(port -> port + timeout)))
                         .collect(joining()));
     }
 
@@ -380,8 +382,7 @@ final class LabNetwork {
 
     /** Removes all cuts and the bandwidth limit from a node's cluster link. */
     void heal(LabState.Node node) {
-        var portCommands =
-                Stream.of("from", "to").map(set -> portRemovalCommands(set, node));
+        var portCommands = Stream.of("from", "to").map(set -> portRemovalCommands(set, node));
         var portPairCommands =
                 lab.nodes().stream()
                         .filter(peer -> !peer.name().equals(node.name()))

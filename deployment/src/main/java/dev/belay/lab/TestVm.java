@@ -134,7 +134,8 @@ public record TestVm(
     }
 
     void createSharedDiskIfNeeded(Path sharedDirectory) {
-        if ((disk != Disk.SHARED && disk != Disk.LOCAL) || Files.exists(sharedDiskFile(sharedDirectory))) {
+        if ((disk != Disk.SHARED && disk != Disk.LOCAL)
+                || Files.exists(sharedDiskFile(sharedDirectory))) {
             return;
         }
         try {

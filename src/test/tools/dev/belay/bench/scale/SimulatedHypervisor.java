@@ -1,6 +1,5 @@
 package dev.belay.bench.scale;
 
-import dev.belay.replica.DiskCopyStatus;
 import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
@@ -20,6 +19,7 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;

@@ -1,8 +1,8 @@
 package dev.belay.cluster.lease;
 
-import dev.belay.model.WireName;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.util.concurrent.CompletionStage;
 
 /**

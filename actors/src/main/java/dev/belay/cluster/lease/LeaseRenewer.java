@@ -244,9 +244,8 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * Retries early when the cluster suspects this server of
-     * having failed. If the cluster drops its suspicion, the retry can renew the lease before it
-     * expires.
+     * Retries early when the cluster suspects this server of having failed. If the cluster drops
+     * its suspicion, the retry can renew the lease before it expires.
      */
     private void scheduleRetry() {
         if (!retryScheduled.compareAndSet(false, true)) {

@@ -1,6 +1,5 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.model.WireNames;
 import static dev.belay.cluster.liveness.LivenessPort.ASCII;
 import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
 
@@ -8,6 +7,7 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireNames;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

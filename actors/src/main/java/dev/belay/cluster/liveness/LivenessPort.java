@@ -1,6 +1,5 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.model.WireNames;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.belay.cluster.DisarmCountdown;
@@ -9,6 +8,7 @@ import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireNames;
 import dev.belay.os.Await;
 import java.io.BufferedReader;
 import java.io.IOException;

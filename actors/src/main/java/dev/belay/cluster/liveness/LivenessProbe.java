@@ -41,8 +41,8 @@ final class LivenessProbe {
         /**
          * Handles a probe result.
          *
-         * @param watchdogResult {@code NO_RESPONSE} if the watchdogs' port did not respond or was not
-         *     probed
+         * @param watchdogResult {@code NO_RESPONSE} if the watchdogs' port did not respond or was
+         *     not probed
          * @param status the status that the node process reported, if it responded
          */
         void onResult(

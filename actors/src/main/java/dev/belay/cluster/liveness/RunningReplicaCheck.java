@@ -1,6 +1,5 @@
 package dev.belay.cluster.liveness;
 
-import java.util.concurrent.atomic.AtomicLong;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -17,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -133,8 +133,8 @@ public final class RunningReplicaCheck {
         // Read the log first, so that a VM that starts during the query is not taken as missing.
         var expected = recordedReplicas().filter(id -> id.server().equals(node.name())).toList();
         return expected.isEmpty()
-                    ? Set.of()
-                    : missingFrom(LivenessPortClient.query(node, port, REQUEST), expected);
+                ? Set.of()
+                : missingFrom(LivenessPortClient.query(node, port, REQUEST), expected);
     }
 
     /** Returns the replicas of the VMs that could be shown as protected. */

@@ -41,7 +41,10 @@ final class WatchdogProbe {
         currentGap = new ReplyGap();
     }
 
-    /** Returns {@code RESPONDED} if a watchdog has just responded, and otherwise {@code NO_RESPONSE}. */
+    /**
+     * Returns {@code RESPONDED} if a watchdog has just responded, and otherwise {@code
+     * NO_RESPONSE}.
+     */
     ConnectResult result() {
         return currentGap.watchdogResponseExpiry.hasPassed()
                 ? ConnectResult.NO_RESPONSE

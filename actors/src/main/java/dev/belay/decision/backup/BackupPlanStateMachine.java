@@ -6,8 +6,8 @@ import static dev.belay.decision.Decision.unsupported;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.backup.BackupPlanEvent.BackupPlanChanged;
 import dev.belay.decision.backup.BackupPlanEvent.BackupAttempted;
+import dev.belay.decision.backup.BackupPlanEvent.BackupPlanChanged;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
 import java.time.Instant;

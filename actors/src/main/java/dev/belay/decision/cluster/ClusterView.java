@@ -1,11 +1,10 @@
 package dev.belay.decision.cluster;
 
-import dev.belay.model.ReplicaId;
-import java.util.Set;
 import dev.belay.decision.Component;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.server.ServerState;
 import dev.belay.model.Incarnation;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -17,13 +16,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * One node's view of the cluster. It combines the state in the event journal with the current
  * reachability of the servers. It guides placement, but may be stale and is never proof that a
  * server has stopped.
  *
- * <p>The shortages, estimates, quorum and unconfirmed replicas are filled in only for reports to users.
+ * <p>The shortages, estimates, quorum and unconfirmed replicas are filled in only for reports to
+ * users.
  *
  * @param disarmPeriod present while automatic failover is disabled
  * @param memoryClaims the memory needs of VMs that are waiting, or about to wait, for a server
@@ -73,17 +74,38 @@ public record ClusterView(
 
     public ClusterView withShortages(Map<VmName, Shortage> newShortages) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, newShortages, estimates, quorum, relatedVms, unconfirmedReplicas);
+                servers,
+                disarmPeriod,
+                memoryClaims,
+                newShortages,
+                estimates,
+                quorum,
+                relatedVms,
+                unconfirmedReplicas);
     }
 
     public ClusterView withEstimates(ProgressEstimates newEstimates) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, newEstimates, quorum, relatedVms, unconfirmedReplicas);
+                servers,
+                disarmPeriod,
+                memoryClaims,
+                shortages,
+                newEstimates,
+                quorum,
+                relatedVms,
+                unconfirmedReplicas);
     }
 
     public ClusterView withQuorum(QuorumStatus newQuorum) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, estimates, newQuorum, relatedVms, unconfirmedReplicas);
+                servers,
+                disarmPeriod,
+                memoryClaims,
+                shortages,
+                estimates,
+                newQuorum,
+                relatedVms,
+                unconfirmedReplicas);
     }
 
     /** Returns a copy in which the server of the same name is replaced. */
@@ -98,17 +120,32 @@ public record ClusterView(
                 shortages,
                 estimates,
                 quorum,
-                relatedVms, unconfirmedReplicas);
+                relatedVms,
+                unconfirmedReplicas);
     }
 
     public ClusterView withUnconfirmedReplicas(Set<ReplicaId> replicas) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, relatedVms, replicas);
+                servers,
+                disarmPeriod,
+                memoryClaims,
+                shortages,
+                estimates,
+                quorum,
+                relatedVms,
+                replicas);
     }
 
     public ClusterView withFailoverEnabled() {
         return new ClusterView(
-                servers, Optional.empty(), memoryClaims, shortages, estimates, quorum, relatedVms, unconfirmedReplicas);
+                servers,
+                Optional.empty(),
+                memoryClaims,
+                shortages,
+                estimates,
+                quorum,
+                relatedVms,
+                unconfirmedReplicas);
     }
 
     /** Keeps only the memory claims of VMs that are waiting for their dependencies to start. */
@@ -120,12 +157,20 @@ public record ClusterView(
                 shortages,
                 estimates,
                 quorum,
-                relatedVms, unconfirmedReplicas);
+                relatedVms,
+                unconfirmedReplicas);
     }
 
     public ClusterView withRelatedVms(Map<VmName, RelatedVm> vms) {
         return new ClusterView(
-                servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms, unconfirmedReplicas);
+                servers,
+                disarmPeriod,
+                memoryClaims,
+                shortages,
+                estimates,
+                quorum,
+                vms,
+                unconfirmedReplicas);
     }
 
     public ClusterView withVmBootingOn(VmName vm, ServerName server) {

@@ -44,7 +44,9 @@ public sealed interface MembershipEvent extends JournalEvent {
             Instant at, ServerName name, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 
-    /** An operator gave up all nodes but one (safety rule 36). Unused join tokens become invalid. */
+    /**
+     * An operator gave up all nodes but one (safety rule 36). Unused join tokens become invalid.
+     */
     record ClusterRecovered(Instant at, Member survivor, List<ServerName> lostNodes)
             implements MembershipEvent {}
 

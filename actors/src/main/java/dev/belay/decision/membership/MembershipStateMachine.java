@@ -265,11 +265,29 @@ public final class MembershipStateMachine {
                             members.invitations(),
                             members.formerNames());
             case MembershipEvent.ClusterRecovered(_, var survivor, var lostNodes) ->
-                    new MemberList(members.version() + 1, List.of(survivor), members.raftIdsIssued() + 1, members.maxVoters(), List.of(),
-                            Stream.concat(members.formerNames().stream(), lostNodes.stream()).filter(name -> !name.equals(survivor.name())).distinct().toList());
+                    new MemberList(
+                            members.version() + 1,
+                            List.of(survivor),
+                            members.raftIdsIssued() + 1,
+                            members.maxVoters(),
+                            List.of(),
+                            Stream.concat(members.formerNames().stream(), lostNodes.stream())
+                                    .filter(name -> !name.equals(survivor.name()))
+                                    .distinct()
+                                    .toList());
             case MembershipEvent.NodeAddressChanged(_, var name, var address) ->
-                    new MemberList(members.version() + 1, members.nodes().stream().map(node -> node.name().equals(name) ? node.withAddress(address) : node).toList(),
-                            members.raftIdsIssued(), members.maxVoters(), members.invitations(), members.formerNames());
+                    new MemberList(
+                            members.version() + 1,
+                            members.nodes().stream()
+                                    .map(node ->
+                                            node.name().equals(name)
+                                                    ? node.withAddress(address)
+                                                    : node)
+                                    .toList(),
+                            members.raftIdsIssued(),
+                            members.maxVoters(),
+                            members.invitations(),
+                            members.formerNames());
             case NodeRemoved(_, var name, var nodes, var raftIdsIssued) ->
                     new MemberList(
                             members.version() + 1,

@@ -1,8 +1,8 @@
 package dev.belay.decision.membership;
 
-import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
 import java.util.Collection;

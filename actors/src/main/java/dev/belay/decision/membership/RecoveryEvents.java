@@ -1,17 +1,17 @@
 package dev.belay.decision.membership;
 
-import java.util.ArrayList;
-import dev.belay.model.DesiredState;
 import dev.belay.decision.FencingProof;
-import dev.belay.model.Incarnation;
-import java.time.Instant;
-import java.util.List;
-import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Incarnation;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * Decides which events turn the log of a cluster that lost its quorum into the log of a recovered
@@ -39,11 +39,13 @@ public final class RecoveryEvents {
         if (!(state instanceof VmState.Stopped)) {
             events.add(new VmEvent.VmStopped(at));
         }
-        vm.mirror().ifPresent(mirror -> {
-            events.add(new VmEvent.MirrorEnded(at, current.orElse(mirror), mirror, REASON));
-            events.add(new VmEvent.LoserEnded(at, mirror, REASON));
-        });
-        vm.terminatingReplicas().forEach(replica -> events.add(new VmEvent.LoserEnded(at, replica, REASON)));
+        vm.mirror()
+                .ifPresent(mirror -> {
+                    events.add(new VmEvent.MirrorEnded(at, current.orElse(mirror), mirror, REASON));
+                    events.add(new VmEvent.LoserEnded(at, mirror, REASON));
+                });
+        vm.terminatingReplicas()
+                .forEach(replica -> events.add(new VmEvent.LoserEnded(at, replica, REASON)));
         vm.failover().ifPresent(failover -> events.add(new VmEvent.FailoverEnded(at, failover)));
         return events;
     }
@@ -57,7 +59,9 @@ public final class RecoveryEvents {
 
     /** Returns the events that fence a server that the operator has confirmed to be off. */
     public static List<ServerEvent> fenceLostServer(ServerState state, Instant at) {
-        return fence(state, new FencingProof(FencingProof.Kind.OPERATOR, "confirmed off when " + REASON, at));
+        return fence(
+                state,
+                new FencingProof(FencingProof.Kind.OPERATOR, "confirmed off when " + REASON, at));
     }
 
     /**
@@ -66,7 +70,8 @@ public final class RecoveryEvents {
      * @param local the incarnation that the survivor has on its disk. The log may lack it, and a
      *     server ignores a cluster that knows only its earlier incarnations.
      */
-    public static List<ServerEvent> resetSurvivor(ServerState state, ServerState.Server local, Instant at) {
+    public static List<ServerEvent> resetSurvivor(
+            ServerState state, ServerState.Server local, Instant at) {
         var events = new ArrayList<ServerEvent>();
         var logged = Incarnation.NONE;
         if (state instanceof ServerState.Registered registered) {
@@ -83,7 +88,13 @@ public final class RecoveryEvents {
             events.add(new ServerEvent.ServerAdmitted(at, local));
             latest = ServerEventApplier.apply(state, events.getLast());
         }
-        events.addAll(fence(latest, new FencingProof(FencingProof.Kind.VMS_TERMINATED, "its VMs were stopped when " + REASON, at)));
+        events.addAll(
+                fence(
+                        latest,
+                        new FencingProof(
+                                FencingProof.Kind.VMS_TERMINATED,
+                                "its VMs were stopped when " + REASON,
+                                at)));
         return events;
     }
 
@@ -95,6 +106,9 @@ public final class RecoveryEvents {
         var proved = new ServerEvent.FencingProved(proof.at(), server.incarnation(), proof);
         return ServerState.asLive(state).isEmpty()
                 ? List.of(proved)
-                : List.of(new ServerEvent.FencingBegan(proof.at(), server.name(), server.incarnation(), List.of()), proved);
+                : List.of(
+                        new ServerEvent.FencingBegan(
+                                proof.at(), server.name(), server.incarnation(), List.of()),
+                        proved);
     }
 }

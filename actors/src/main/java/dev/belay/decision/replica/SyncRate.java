@@ -21,7 +21,8 @@ public record SyncRate(long limit, long peak, long slowLinkBandwidth, int delaye
 
     /** Returns the initial rate on a link that is so slow that the sync would fill it at once. */
     public static SyncRate onSlowLink(long bandwidth, int syncCount) {
-        return new SyncRate(Math.max(MIN_LIMIT, bandwidth / 3 / syncCount), bandwidth, bandwidth, 0);
+        return new SyncRate(
+                Math.max(MIN_LIMIT, bandwidth / 3 / syncCount), bandwidth, bandwidth, 0);
     }
 
     /**
@@ -40,10 +41,12 @@ public record SyncRate(long limit, long peak, long slowLinkBandwidth, int delaye
         }
         // A sync that stays far below its minimum shows that the link or a disk has become slower.
         boolean isPeakOutdated = throughput < peak / maxSlowdown / 2;
-        long newPeak = Math.max(Math.max(slowLinkBandwidth, throughput), isPeakOutdated ? peak / 4 : peak);
+        long newPeak =
+                Math.max(Math.max(slowLinkBandwidth, throughput), isPeakOutdated ? peak / 4 : peak);
         long current = limit == UNLIMITED ? throughput : Math.min(limit, throughput);
         long floor = Math.max(MIN_LIMIT, newPeak / maxSlowdown);
-        return new SyncRate(Math.max(floor, current / 2), newPeak, slowLinkBandwidth, delayedIntervals + 1);
+        return new SyncRate(
+                Math.max(floor, current / 2), newPeak, slowLinkBandwidth, delayedIntervals + 1);
     }
 
     /** Returns the rate after an interval without delays. A limit that has no effect is lifted. */

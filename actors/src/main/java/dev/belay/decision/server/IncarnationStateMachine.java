@@ -2,11 +2,11 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.server.IncarnationCommand.SetLeaseRenewal;
 import dev.belay.decision.server.IncarnationCommand.Join;
 import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.Persist;
 import dev.belay.decision.server.IncarnationCommand.Reattach;
+import dev.belay.decision.server.IncarnationCommand.SetLeaseRenewal;
 import dev.belay.decision.server.IncarnationState.CleaningUp;
 import dev.belay.decision.server.IncarnationState.Joining;
 import dev.belay.decision.server.IncarnationState.Reattaching;

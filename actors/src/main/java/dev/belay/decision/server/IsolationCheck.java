@@ -21,6 +21,7 @@ public final class IsolationCheck {
     public static boolean isIsolated(boolean hasQuorum, Collection<ServerLiveness> servers) {
         return !hasQuorum
                 && servers.stream()
-                        .allMatch(server -> server.nodeProbes().result() == ConnectResult.NO_RESPONSE);
+                        .allMatch(server ->
+                                server.nodeProbes().result() == ConnectResult.NO_RESPONSE);
     }
 }

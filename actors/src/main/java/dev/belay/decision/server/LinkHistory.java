@@ -42,7 +42,11 @@ public record LinkHistory(List<Sample> samples) {
      * @param totalBytes the bytes exchanged with any host from the same local address
      */
     public record Sample(
-            long sentPackets, long lostPackets, long roundTripMillis, long peerBytes, long totalBytes) {}
+            long sentPackets,
+            long lostPackets,
+            long roundTripMillis,
+            long peerBytes,
+            long totalBytes) {}
 
     public LinkHistory {
         samples = List.copyOf(samples);
@@ -50,7 +54,9 @@ public record LinkHistory(List<Sample> samples) {
 
     public LinkHistory with(Sample sample) {
         return new LinkHistory(
-                Stream.concat(samples.stream().skip(samples.size() < WINDOW ? 0 : 1), Stream.of(sample))
+                Stream.concat(
+                                samples.stream().skip(samples.size() < WINDOW ? 0 : 1),
+                                Stream.of(sample))
                         .toList());
     }
 
@@ -59,17 +65,27 @@ public record LinkHistory(List<Sample> samples) {
         long lost = samples.stream().mapToLong(Sample::lostPackets).sum();
         long percent = 100 * lost / Math.max(1, sent);
         long lossySamples =
-                count(sample -> sample.lostPackets() > 0 && sample.peerBytes() < BYTES_THAT_EXPLAIN_LOSS);
-        if (percent >= BAD_LOSS_PERCENT && lost >= MIN_LOST_PACKETS && lossySamples >= MIN_LOSSY_SAMPLES) {
+                count(sample ->
+                        sample.lostPackets() > 0 && sample.peerBytes() < BYTES_THAT_EXPLAIN_LOSS);
+        if (percent >= BAD_LOSS_PERCENT
+                && lost >= MIN_LOST_PACKETS
+                && lossySamples >= MIN_LOSSY_SAMPLES) {
             return new Component(
-                    Kind.LINK_LOSS, peer.value(), Health.DEGRADED, percent + "% of packets were lost");
+                    Kind.LINK_LOSS,
+                    peer.value(),
+                    Health.DEGRADED,
+                    percent + "% of packets were lost");
         }
-        return healthyIf(sent >= MIN_PACKETS_FOR_HEALTHY && percent <= GOOD_LOSS_PERCENT, Kind.LINK_LOSS, peer);
+        return healthyIf(
+                sent >= MIN_PACKETS_FOR_HEALTHY && percent <= GOOD_LOSS_PERCENT,
+                Kind.LINK_LOSS,
+                peer);
     }
 
     public Component delay(ServerName peer) {
         Predicate<Sample> isDelayed = sample -> sample.roundTripMillis() >= BAD_ROUND_TRIP_MILLIS;
-        if (count(isDelayed.and(sample -> sample.totalBytes() < BYTES_THAT_EXPLAIN_DELAY)) == WINDOW) {
+        if (count(isDelayed.and(sample -> sample.totalBytes() < BYTES_THAT_EXPLAIN_DELAY))
+                == WINDOW) {
             return new Component(
                     Kind.LINK_DELAY,
                     peer.value(),
@@ -77,7 +93,9 @@ public record LinkHistory(List<Sample> samples) {
                     "a round trip took %d ms".formatted(samples.getLast().roundTripMillis()));
         }
         return healthyIf(
-                count(isDelayed.negate().and(sample -> sample.sentPackets() > 0)) == WINDOW, Kind.LINK_DELAY, peer);
+                count(isDelayed.negate().and(sample -> sample.sentPackets() > 0)) == WINDOW,
+                Kind.LINK_DELAY,
+                peer);
     }
 
     private long count(Predicate<Sample> condition) {

@@ -1,6 +1,5 @@
 package dev.belay.decision.server;
 
-import java.util.stream.Stream;
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
@@ -28,6 +27,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The pure state machine for one server's lifecycle.
@@ -45,8 +45,8 @@ import java.util.Optional;
  * everything that the previous incarnation ran is known to have stopped.
  *
  * <p>{@link FencingBegan} only begins the fencing. It is complete once there is proof: the lease
- * expired, the server rebooted or stopped its own VMs, or the fence
- * agent or an operator confirmed that the server is off.
+ * expired, the server rebooted or stopped its own VMs, or the fence agent or an operator confirmed
+ * that the server is off.
  */
 public final class ServerStateMachine {
     private ServerStateMachine() {}
@@ -172,10 +172,16 @@ public final class ServerStateMachine {
      * Stores a speed only while it is too low. A slow disk or link stays slow until it is measured
      * again, even if the node process restarts (safety rule 37).
      */
-    private static List<Component> componentsToStore(List<Component> stored, List<Component> readings) {
-        var measured = readings.stream().filter(reading -> reading.health() != Component.Health.UNKNOWN).toList();
+    private static List<Component> componentsToStore(
+            List<Component> stored, List<Component> readings) {
+        var measured =
+                readings.stream()
+                        .filter(reading -> reading.health() != Component.Health.UNKNOWN)
+                        .toList();
         return Stream.concat(
-                        readings.stream().filter(reading -> !reading.kind().describesSpeed() || reading.isUnhealthy()),
+                        readings.stream()
+                                .filter(reading ->
+                                        !reading.kind().describesSpeed() || reading.isUnhealthy()),
                         stored.stream()
                                 .filter(old -> old.kind().describesSpeed())
                                 .filter(old -> measured.stream().noneMatch(old::isSameComponent)))
@@ -237,7 +243,9 @@ public final class ServerStateMachine {
 
     private static FencingProof shutdownProof(Instant at) {
         return new FencingProof(
-                FencingProof.Kind.VMS_TERMINATED, "the server stopped all its VMs and shut down", at);
+                FencingProof.Kind.VMS_TERMINATED,
+                "the server stopped all its VMs and shut down",
+                at);
     }
 
     /**
@@ -429,7 +437,9 @@ public final class ServerStateMachine {
             // A newer incarnation implies that the older one was confirmed stopped.
             var proof =
                     new FencingProof(
-                            FencingProof.Kind.VMS_TERMINATED, "the server has a newer incarnation", at);
+                            FencingProof.Kind.VMS_TERMINATED,
+                            "the server has a newer incarnation",
+                            at);
             return actionOnly(
                     new ServerAction.NotifyVm(
                             query.vm(),

@@ -1,8 +1,5 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.spec.DiskKind;
-import dev.belay.decision.vm.state.OnlyCopy;
-import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -17,8 +14,9 @@ import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
-import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -34,6 +32,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -49,8 +48,8 @@ import java.util.Optional;
  * Predicts what would happen if a node failed now. It runs the real state machines on copies of
  * their state, executes none of their actions, and assumes that servers complete every request.
  *
- * <p>An affected VM restarts elsewhere, is taken over by its secondary, loses only its secondary, is paused, or
- * stays down.
+ * <p>An affected VM restarts elsewhere, is taken over by its secondary, loses only its secondary,
+ * is paused, or stays down.
  */
 public final class FailureForecaster {
     private static final Comparator<Present> PLACEMENT_ORDER =
@@ -123,7 +122,8 @@ public final class FailureForecaster {
         if (spec.runsOnXen()) {
             return "Killed, because a Xen guest cannot pause. It restarts when quorum is restored.";
         }
-        return spec.disks().stream().anyMatch(disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly())
+        return spec.disks().stream()
+                        .anyMatch(disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly())
                 ? "Paused until quorum is restored. It reboots if that takes longer than belay.lease.shared-disk-pause."
                 : "Paused until quorum is restored.";
     }

@@ -50,7 +50,10 @@ public record Forecast(
             String explanation,
             List<VmForecast> vmForecasts,
             boolean someVmsKeepRunning) {
-        var effect = someVmsKeepRunning ? "only VMs with a single disk copy keep running" : "all VMs pause";
+        var effect =
+                someVmsKeepRunning
+                        ? "only VMs with a single disk copy keep running"
+                        : "all VMs pause";
         return new Forecast(
                 server,
                 "If %s fails now, %s".formatted(server, effect),

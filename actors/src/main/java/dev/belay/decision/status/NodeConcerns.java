@@ -1,6 +1,5 @@
 package dev.belay.decision.status;
 
-import dev.belay.decision.vm.placement.PeerSlowness;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.Component;
@@ -10,6 +9,7 @@ import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.placement.PeerSlowness;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;

@@ -1,11 +1,11 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.server.ServerState;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -2,11 +2,11 @@ package dev.belay.decision.status;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
@@ -105,7 +105,8 @@ record RootCause(
                         .filter(state ->
                                 kind != Kind.VOTES
                                         && (state instanceof VmState.BackingOff
-                                                || OutdatedCopyEligibility.advice(state, view).isPresent()
+                                                || OutdatedCopyEligibility.advice(state, view)
+                                                        .isPresent()
                                                 || (state instanceof Waiting && isStuck(state))))
                         .limit(MAX_EXPLAINED_VMS)
                         .map(state ->

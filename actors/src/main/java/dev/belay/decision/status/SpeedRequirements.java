@@ -1,17 +1,17 @@
 package dev.belay.decision.status;
 
-import java.util.stream.Stream;
-import java.util.List;
 import dev.belay.model.ServerName;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The bandwidth, latency and disk speed that a cluster needs. Each check returns a concern unless
  * the measurement beats its requirement by the given {@link SustainedConcern#margin}.
  *
- * @param electionTimeout the shortest Raft election timeout. Several round trips and fsyncs must fit
- *     into it, or elections repeat.
+ * @param electionTimeout the shortest Raft election timeout. Several round trips and fsyncs must
+ *     fit into it, or elections repeat.
  */
 public record SpeedRequirements(ServerName self, Duration electionTimeout) {
     private static final long BYTES_PER_MEGABIT = 125_000;

@@ -1,8 +1,7 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.WireName;
-import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.VmState.BackingOff;
@@ -18,6 +17,7 @@ import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.WireName;
 
 /** A VM's overall status in the web console, the CLI and the metrics. */
 public enum VmCondition {

@@ -75,7 +75,8 @@ public final class RestartRules {
      *
      * @param pausableVms the VMs whose watchdogs are known to pause them
      */
-    public static Optional<Refusal> checkVmsCanPause(List<Vm> vms, String self, Set<String> pausableVms) {
+    public static Optional<Refusal> checkVmsCanPause(
+            List<Vm> vms, String self, Set<String> pausableVms) {
         var vmsAtRisk =
                 vms.stream()
                         .filter(vm -> vm.primary().equals(self) && vm.hasSharedDisk())

@@ -52,8 +52,8 @@ class LeaseRenewerTest {
     }
 
     /**
-     * The cluster suspects a failure but has not fenced the server. The server
-     * must retry without waiting for the renewal interval.
+     * The cluster suspects a failure but has not fenced the server. The server must retry without
+     * waiting for the renewal interval.
      */
     @Test
     void suspectServerIsNotTreatedAsFenced() {

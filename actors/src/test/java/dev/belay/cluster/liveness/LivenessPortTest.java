@@ -91,7 +91,8 @@ class LivenessPortTest {
         try {
             awaitProbeResult(new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
             assertThat(results)
-                    .containsOnly(new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
+                    .containsOnly(
+                            new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
         } finally {
             stopProbe.run();
         }
@@ -149,7 +150,8 @@ class LivenessPortTest {
         try {
             awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.REFUSED));
             try (var _ = openLivenessPort(ALPHA, port)) {
-                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
+                awaitProbeResult(
+                        new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
             }
         } finally {
             stopProbe.run();
@@ -185,7 +187,8 @@ class LivenessPortTest {
             var stopProbe =
                     startProbe(node.getLocalPort(), node.getLocalPort(), watchdog.getLocalPort());
             try {
-                var onlyNodeHangs = new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED);
+                var onlyNodeHangs =
+                        new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED);
                 await().atMost(20, TimeUnit.SECONDS)
                         .pollInterval(Duration.ofMillis(1))
                         .until(() -> {
@@ -193,7 +196,8 @@ class LivenessPortTest {
                             return results.contains(onlyNodeHangs);
                         });
                 // From now on, only the kernel accepts connections.
-                awaitProbeResult(new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
+                awaitProbeResult(
+                        new ProbeResult(ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE));
             } finally {
                 stopProbe.run();
             }
@@ -268,14 +272,17 @@ class LivenessPortTest {
             livenessPort.setRemovalListener(notifiedUids::add);
             var stopProbe = startProbe(closedPort, livenessPort.port(), closedPort);
             try {
-                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
+                awaitProbeResult(
+                        new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
                 assertThat(notifiedUids).isEmpty();
                 removedUid = Optional.of(Long.MIN_VALUE);
                 await().atMost(20, TimeUnit.SECONDS)
                         .until(() -> notifiedUids.contains(Long.MIN_VALUE));
-                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
+                awaitProbeResult(
+                        new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
                 removedUid = Optional.empty();
-                awaitProbeResult(new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
+                awaitProbeResult(
+                        new ProbeResult(ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE));
             } finally {
                 stopProbe.run();
             }

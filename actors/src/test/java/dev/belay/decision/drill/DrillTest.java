@@ -25,8 +25,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests failover drills. A drill isolates a server, waits for it to rejoin and then ends. It compares what happened to each VM with a
- * forecast made before the drill.
+ * Tests failover drills. A drill isolates a server, waits for it to rejoin and then ends. It
+ * compares what happened to each VM with a forecast made before the drill.
  *
  * <p>The two flags of {@link Drill#update} are {@code isReconnected} and {@code isTimedOut}.
  */

@@ -13,11 +13,11 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ServerSideInvariants;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.server.IncarnationCommand.SetLeaseRenewal;
 import dev.belay.decision.server.IncarnationCommand.Join;
 import dev.belay.decision.server.IncarnationCommand.KillAllReplicas;
 import dev.belay.decision.server.IncarnationCommand.Persist;
 import dev.belay.decision.server.IncarnationCommand.Reattach;
+import dev.belay.decision.server.IncarnationCommand.SetLeaseRenewal;
 import dev.belay.decision.server.IncarnationState.CleaningUp;
 import dev.belay.decision.server.IncarnationState.Joining;
 import dev.belay.decision.server.IncarnationState.Reattaching;
@@ -72,8 +72,7 @@ class IncarnationStateMachineTest {
                         new Serving(INCARNATION_2),
                         new IncarnationInput.CleanUp(INCARNATION_2, true));
         assertThat(cleaning.commands())
-                .containsExactly(
-                        SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
+                .containsExactly(SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
         assertThat(decide(cleaning.state(), new IncarnationInput.CleanupCompleted()))
                 .isEqualTo(
                         Transition.of(
@@ -347,8 +346,7 @@ class IncarnationStateMachineTest {
 
         var finalCleanup = decide(leaving.state(), new IncarnationInput.GuestsShutDown());
         assertThat(finalCleanup.commands())
-                .containsExactly(
-                        SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
+                .containsExactly(SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
 
         var signedOff = decide(finalCleanup.state(), new IncarnationInput.CleanupCompleted());
         assertThat(signedOff.commands())
@@ -383,8 +381,7 @@ class IncarnationStateMachineTest {
                 .isEqualTo(Transition.of(new IncarnationState.FinalCleanup(INCARNATION_2, true)));
         var failed = decide(finalCleanup.state(), new IncarnationInput.CleanupFailed());
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
-                .containsExactly(
-                        SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
+                .containsExactly(SetLeaseRenewal.STOP, new KillAllReplicas(INCARNATION_2));
         assertThat(
                         decide(new Joining(INCARNATION_2, true), new IncarnationInput.Leave())
                                 .commands())

@@ -1,8 +1,8 @@
 package dev.belay.decision.server;
 
-import static dev.belay.decision.server.ServerLiveness.ConnectResult.RESPONDED;
-import static dev.belay.decision.server.ServerLiveness.ConnectResult.REFUSED;
 import static dev.belay.decision.server.ServerLiveness.ConnectResult.NO_RESPONSE;
+import static dev.belay.decision.server.ServerLiveness.ConnectResult.REFUSED;
+import static dev.belay.decision.server.ServerLiveness.ConnectResult.RESPONDED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -20,12 +20,16 @@ class IsolationCheckTest {
     private static final ServerLiveness HEALTHY_SERVER =
             ServerLiveness.initial(NOW).withHeartbeatStatus(true, NOW);
     private static final ServerLiveness UNREACHABLE_SERVER =
-            HEALTHY_SERVER.withProbeResults(NO_RESPONSE, NO_RESPONSE, NOW).withHeartbeatStatus(false, NOW);
+            HEALTHY_SERVER
+                    .withProbeResults(NO_RESPONSE, NO_RESPONSE, NOW)
+                    .withHeartbeatStatus(false, NOW);
 
     @Test
     void detectsIsolationBeforeAllHeartbeatsTimeOut() {
         var servers =
-                List.of(UNREACHABLE_SERVER, HEALTHY_SERVER.withProbeResults(NO_RESPONSE, NO_RESPONSE, NOW));
+                List.of(
+                        UNREACHABLE_SERVER,
+                        HEALTHY_SERVER.withProbeResults(NO_RESPONSE, NO_RESPONSE, NOW));
 
         assertThat(IsolationCheck.isIsolated(false, servers)).isTrue();
         assertThat(IsolationCheck.isIsolated(true, servers)).isFalse();

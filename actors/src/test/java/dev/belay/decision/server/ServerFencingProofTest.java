@@ -39,8 +39,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests fencing proofs and the storage of a server's status reports. A server gets a new
- * incarnation at each admission. A fencing proof shows that one incarnation no longer runs any VM. The server under test is in incarnation 2, with
- * the boot ID "boot-b".
+ * incarnation at each admission. A fencing proof shows that one incarnation no longer runs any VM.
+ * The server under test is in incarnation 2, with the boot ID "boot-b".
  */
 class ServerFencingProofTest {
     private static final ServerInput AGENT_CONFIRMED_OFF =

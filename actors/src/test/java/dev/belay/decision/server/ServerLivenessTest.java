@@ -179,7 +179,10 @@ class ServerLivenessTest {
                                     1000, 2000, ConnectResult.REFUSED, ConnectResult.RESPONDED)
                             .setHeartbeats(1800, false)
                             .probeRepeatedly(
-                                    2100, 16_000, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
+                                    2100,
+                                    16_000,
+                                    ConnectResult.RESPONDED,
+                                    ConnectResult.NO_RESPONSE);
             // The process gets 150 s to rejoin, because two nodes may need that long to reconnect
             // after a long partition.
             assertThat(timeline.verdictAt(152_100)).isEqualTo(Verdict.Wait.class);
@@ -224,10 +227,14 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .setHeartbeats(1000, false)
                             .probeRepeatedly(
-                                    1000, 40_000, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE)
+                                    1000,
+                                    40_000,
+                                    ConnectResult.RESPONDED,
+                                    ConnectResult.NO_RESPONSE)
                             .probe(40_100, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(40_100)).isEqualTo(Verdict.Wait.class);
-            timeline.probeRepeatedly(40_200, 42_000, ConnectResult.REFUSED, ConnectResult.RESPONDED);
+            timeline.probeRepeatedly(
+                    40_200, 42_000, ConnectResult.REFUSED, ConnectResult.RESPONDED);
             assertThat(timeline.verdictAt(42_700)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(42_701)).isEqualTo(Verdict.Lost.class);
         }
@@ -263,7 +270,8 @@ class ServerLivenessTest {
     class WhenOnlyNodeProcessHangs {
         private final Timeline timeline =
                 Timeline.ofHealthyServer()
-                        .probeRepeatedly(1000, 3000, ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED)
+                        .probeRepeatedly(
+                                1000, 3000, ConnectResult.NO_RESPONSE, ConnectResult.RESPONDED)
                         .setHeartbeats(1800, false);
 
         @Test
@@ -306,7 +314,11 @@ class ServerLivenessTest {
         void isLostShortlyAfterHeartbeatsStop() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .probeRepeatedly(1000, 3000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE)
+                            .probeRepeatedly(
+                                    1000,
+                                    3000,
+                                    ConnectResult.NO_RESPONSE,
+                                    ConnectResult.NO_RESPONSE)
                             .setHeartbeats(1800, false);
             assertThat(timeline.verdictAt(2100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(2101)).isEqualTo(Verdict.Lost.class);
@@ -332,7 +344,8 @@ class ServerLivenessTest {
             var timeline =
                     new Timeline()
                             .setHeartbeats(0, false)
-                            .probeRepeatedly(0, 3000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
+                            .probeRepeatedly(
+                                    0, 3000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
             assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Wait.class);
             timeline.liveness = timeline.liveness.markedAsSeenUp();
             assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Lost.class);
@@ -357,7 +370,8 @@ class ServerLivenessTest {
         var timeline =
                 Timeline.ofHealthyServer()
                         .setHeartbeats(1000, false)
-                        .probeRepeatedly(1000, 60_000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
+                        .probeRepeatedly(
+                                1000, 60_000, ConnectResult.NO_RESPONSE, ConnectResult.NO_RESPONSE);
         assertThat(timeline.verdictAt(60_000)).isEqualTo(Verdict.Lost.class);
         timeline.probe(60_100, ConnectResult.RESPONDED, ConnectResult.NO_RESPONSE);
         assertThat(timeline.verdictAt(60_100)).isEqualTo(Verdict.Wait.class);

@@ -45,9 +45,7 @@ public class ServerStateMachineTest {
     public static final Server SERVER =
             new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
 
-    /**
-     * The wait for the lease of a server that is already being fenced.
-     */
+    /** The wait for the lease of a server that is already being fenced. */
     static final ServerAction AWAIT_LEASE_EXPIRY =
             new ServerAction.AwaitLeaseExpiry(
                     INCARNATION_2,

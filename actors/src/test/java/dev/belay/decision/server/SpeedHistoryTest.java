@@ -14,7 +14,9 @@ class SpeedHistoryTest {
     private static Health disk(int seconds, int writeMillis, int requests, int bytes) {
         var history = DiskSpeedHistory.EMPTY;
         for (int i = 0; i < seconds; i++) {
-            history = history.with(Duration.ofSeconds(1), Duration.ofMillis(writeMillis), requests, bytes);
+            history =
+                    history.with(
+                            Duration.ofSeconds(1), Duration.ofMillis(writeMillis), requests, bytes);
         }
         return history.health();
     }
@@ -22,7 +24,8 @@ class SpeedHistoryTest {
     private static LinkHistory link(int sent, int lost, int roundTripMillis, int bytes) {
         var history = LinkHistory.EMPTY;
         for (int i = 0; i < 10; i++) {
-            history = history.with(new LinkHistory.Sample(sent, lost, roundTripMillis, bytes, bytes));
+            history =
+                    history.with(new LinkHistory.Sample(sent, lost, roundTripMillis, bytes, bytes));
         }
         return history;
     }
@@ -39,7 +42,8 @@ class SpeedHistoryTest {
     @Test
     void pausedServerHasNoSlowDisk() {
         var pause = Duration.ofMinutes(1);
-        assertThat(DiskSpeedHistory.EMPTY.with(pause, pause, 1, 4096).health()).isEqualTo(Health.UNKNOWN);
+        assertThat(DiskSpeedHistory.EMPTY.with(pause, pause, 1, 4096).health())
+                .isEqualTo(Health.UNKNOWN);
     }
 
     @Test

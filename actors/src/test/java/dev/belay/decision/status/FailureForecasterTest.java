@@ -79,8 +79,8 @@ class FailureForecasterTest {
         assertThat(forecast.explanation()).contains("gamma is not responding");
         assertThat(forecast.vmForecasts())
                 .singleElement()
-                .satisfies(vmForecast ->
-                        assertThat(vmForecast.outcome()).isEqualTo(Outcome.PAUSES));
+                .satisfies(
+                        vmForecast -> assertThat(vmForecast.outcome()).isEqualTo(Outcome.PAUSES));
     }
 
     /**

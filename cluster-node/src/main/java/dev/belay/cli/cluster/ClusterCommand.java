@@ -22,7 +22,9 @@ import picocli.CommandLine.Parameters;
  * Implements {@code belay cluster}, which manages the encryption of cluster traffic. The API field
  * "closed" is true once a node has closed its unencrypted ports.
  */
-@Command(name = "cluster", description = "Manage encryption and node addresses, or recover the cluster.")
+@Command(
+        name = "cluster",
+        description = "Manage encryption and node addresses, or recover the cluster.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION_PATH = "/cluster/encryption";
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);

@@ -113,7 +113,10 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
 
     /** Asks the user, and returns false if there is no terminal. */
     public static boolean isConfirmed(String question) {
-        return terminal().map(console -> console.readLine("%s [y/N] ", question)).filter(input -> input.strip().matches("(?i)y|yes")).isPresent();
+        return terminal()
+                .map(console -> console.readLine("%s [y/N] ", question))
+                .filter(input -> input.strip().matches("(?i)y|yes"))
+                .isPresent();
     }
 
     private static Optional<Console> terminal() {

@@ -1,9 +1,7 @@
 package dev.belay.cli.image;
 
-import dev.belay.model.ByteProgress;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.backup.Checksum;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
@@ -11,6 +9,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import dev.belay.job.ProgressLine;
+import dev.belay.model.ByteProgress;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -173,10 +172,8 @@ public final class ImageCommand extends ApiCommand {
                         }
                         var rows = response.body().<JsonNode>deepCopy();
                         rows.forEach(row -> ((ObjectNode) row).set("iso", row.path("medium")));
-                        TextTable.print(session.out(), rows, "name", "iso",
-                                "sizeMiB",
-                                "servers",
-                                "vms");
+                        TextTable.print(
+                                session.out(), rows, "name", "iso", "sizeMiB", "servers", "vms");
                         for (var image : response.body()) {
                             image.path("lacking")
                                     .forEach(missingCopy ->

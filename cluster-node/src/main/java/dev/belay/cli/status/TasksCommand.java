@@ -38,7 +38,10 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
                 session.printSummary(response, () -> "This node has no tasks.");
             } else {
                 var rows = response.body().<JsonNode>deepCopy();
-                rows.forEach(task -> ((ObjectNode) task).put("progress", describeProgress(task)).set("started", task.path("startedAt")));
+                rows.forEach(task ->
+                        ((ObjectNode) task)
+                                .put("progress", describeProgress(task))
+                                .set("started", task.path("startedAt")));
                 session.print(
                         response,
                         () ->

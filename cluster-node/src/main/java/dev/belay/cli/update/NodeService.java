@@ -1,10 +1,10 @@
 package dev.belay.cli.update;
 
-import java.util.Set;
 import dev.belay.installed.RequiredClusterVersion;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 
 /** Controls the local node through its process supervisor, such as systemd. */
 interface NodeService {

@@ -1,24 +1,23 @@
 package dev.belay.cli.update;
 
-import java.util.Set;
-import dev.belay.config.RunDirectory;
-import java.util.stream.Collectors;
-import java.io.UncheckedIOException;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.cli.client.CliException;
+import dev.belay.config.RunDirectory;
 import dev.belay.installed.RequiredClusterVersion;
 import dev.belay.installed.UnsupportedSettings;
 import dev.belay.os.RunningTool;
 import dev.belay.os.Tool;
 import java.io.File;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** Controls the local node through systemd. */
@@ -88,7 +87,10 @@ final class SystemdNodeService implements NodeService {
     private static Path configuredPath(String key) {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf");
         return Path.of(
-                ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve().getString(key));
+                ConfigFactory.parseFile(CONFIG_FILE)
+                        .withFallback(defaults)
+                        .resolve()
+                        .getString(key));
     }
 
     @Override

@@ -182,7 +182,8 @@ public final class UpdateCommand implements Callable<Integer> {
      */
     private void requireVmsCanPause(Optional<Response> vmsResponse, String node) {
         if (!force) {
-            vmsResponse.ifPresent(response -> UpdateGuard.checkVmsCanPause(response.body(), node, nodeService.pausableVms()));
+            vmsResponse.ifPresent(response ->
+                    UpdateGuard.checkVmsCanPause(response.body(), node, nodeService.pausableVms()));
         }
     }
 

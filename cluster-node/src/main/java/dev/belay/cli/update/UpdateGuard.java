@@ -1,6 +1,5 @@
 package dev.belay.cli.update;
 
-import java.util.Set;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
@@ -14,6 +13,7 @@ import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Checks that the local node can be restarted safely, by applying {@link RestartRules} to the

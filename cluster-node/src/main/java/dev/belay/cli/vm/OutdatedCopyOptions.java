@@ -1,11 +1,11 @@
 package dev.belay.cli.vm;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
-import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.common.Session;
 import java.util.List;
 import java.util.Optional;
-import dev.belay.cli.common.Session;
 import picocli.CommandLine.Option;
 
 /** The options of {@code vm start} that choose an outdated disk copy. */
@@ -31,7 +31,8 @@ final class OutdatedCopyOptions {
     boolean validate(VmSelection selection, boolean bootsFromCd) {
         if (!isRequested && (server.isPresent() || skipConfirmation)) {
             throw new CliException(
-                    "--copy-on and --yes require --from-outdated-copy.", "See: belay vm start --help");
+                    "--copy-on and --yes require --from-outdated-copy.",
+                    "See: belay vm start --help");
         }
         if (isRequested && (bootsFromCd || !selection.isSingleVm())) {
             throw new CliException(
@@ -55,7 +56,8 @@ final class OutdatedCopyOptions {
         // Never fall back to an older copy, because the obstacle may be temporary.
         if (copies.stream()
                 .noneMatch(copy ->
-                        copy.path("server").asText().equals(chosen) && copy.path("usable").asBoolean())) {
+                        copy.path("server").asText().equals(chosen)
+                                && copy.path("usable").asBoolean())) {
             throw mustChoose("There is no usable outdated copy on '%s'.".formatted(chosen));
         }
         session.report(
@@ -73,7 +75,8 @@ final class OutdatedCopyOptions {
                 copies.size() > 1
                         && copies.stream()
                                 .anyMatch(copy ->
-                                        copy.path("usable").asBoolean() && copy.path("outdatedSince").isNull());
+                                        copy.path("usable").asBoolean()
+                                                && copy.path("outdatedSince").isNull());
         if (isAmbiguous) {
             throw mustChoose("Belay cannot tell which copy is the newest.");
         }

@@ -258,7 +258,8 @@ public final class VmCommand extends ApiCommand {
             selection.sendToEach(
                     session,
                     name -> {
-                        var query = usesOutdatedCopy ? outdatedCopy.confirm(session, name) : bootQuery;
+                        var query =
+                                usesOutdatedCopy ? outdatedCopy.confirm(session, name) : bootQuery;
                         return session.client()
                                 .sendWithoutBody("POST", ApiPaths.vm(name) + "/start" + query);
                     },

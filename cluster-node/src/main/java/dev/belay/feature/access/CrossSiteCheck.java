@@ -18,8 +18,8 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * Rejects requests that a browser sends on behalf of another site. Otherwise any web page in a local browser could stop VMs, because some nodes
- * accept loopback requests without a token.
+ * Rejects requests that a browser sends on behalf of another site. Otherwise any web page in a
+ * local browser could stop VMs, because some nodes accept loopback requests without a token.
  *
  * <p>The {@code Origin} check detects a foreign page that sends a command to this node's address.
  * The {@code Host} check detects DNS rebinding, in which an attacker points the page's own domain

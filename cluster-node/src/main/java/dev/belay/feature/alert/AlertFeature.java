@@ -1,12 +1,12 @@
 package dev.belay.feature.alert;
 
-import dev.belay.feature.status.SpeedMonitor;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.NodeReports;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
+import dev.belay.feature.status.SpeedMonitor;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
@@ -99,7 +99,10 @@ public final class AlertFeature {
         node.statusSources().setReportLookup(reports::reportOf);
         return new Feature(
                 _ -> resources(alerts::sendTestAlert),
-                Stream.concat(alerts.tasks().stream(), Stream.of(reports.createTask(), speedMonitor.createTask())).toList());
+                Stream.concat(
+                                alerts.tasks().stream(),
+                                Stream.of(reports.createTask(), speedMonitor.createTask()))
+                        .toList());
     }
 
     /**

@@ -60,7 +60,8 @@ record FileSystemFreeze(
         Reply<RemoteStreams> freezeReply;
         try {
             freezeReply =
-                    HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILE_SYSTEM_FREEZE), timeout);
+                    HandlerGroup.await(
+                            guestConnector.apply(state, GuestEndpoint.FILE_SYSTEM_FREEZE), timeout);
         } catch (RuntimeException _) {
             freezeReply = Reply.conflict("the guest agent did not respond in time");
         }

@@ -18,7 +18,8 @@ import java.util.UUID;
  * running restore. The guard first locks the backup in the cluster log, so that no further restore
  * can pin the backup. Only then does the guard check which backups are in use (safety rule 33).
  */
-record LockingBackupRemovalGuard(ClusterReader reader, EntityRequests entities) implements RemovalGuard {
+record LockingBackupRemovalGuard(ClusterReader reader, EntityRequests entities)
+        implements RemovalGuard {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
 
     @Override

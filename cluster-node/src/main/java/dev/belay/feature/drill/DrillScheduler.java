@@ -118,7 +118,9 @@ final class DrillScheduler {
                         drill.server(),
                         // A server's
                         // failure to rejoin is reported separately.
-                        drill.vmsMatchedForecast() ? Verdict.MATCHED_FORECAST : Verdict.DIFFERED_FROM_FORECAST,
+                        drill.vmsMatchedForecast()
+                                ? Verdict.MATCHED_FORECAST
+                                : Verdict.DIFFERED_FROM_FORECAST,
                         drill.summary()));
     }
 

@@ -1,11 +1,11 @@
 package dev.belay.feature.encryption;
 
-import dev.belay.config.HostAddress;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
+import dev.belay.config.HostAddress;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.membership.MemberList.Member;
@@ -84,7 +84,8 @@ final class EncryptionSync {
         boolean allPeersReachable = peers.stream().allMatch(model::isReachable);
         var desired = withListedAddresses(state);
         peers.addAll(
-                removedPeers.pollPeersToKeep(tunnel.removedPeers(desired, nodes), this::queryVoters));
+                removedPeers.pollPeersToKeep(
+                        tunnel.removedPeers(desired, nodes), this::queryVoters));
         tunnel.advanceConfiguration(self, desired, peers, allPeersReachable);
         var localKey = tunnel.nodeKey(self, peers.size(), state.enabled());
         if (localKey.isPresent() && !state.keyOf(self).equals(localKey)) {
@@ -110,12 +111,28 @@ final class EncryptionSync {
     }
 
     /**
-     * Prefers the addresses in the node list to the published ones. A node whose address has changed
-     * needs the tunnel before it can publish that.
+     * Prefers the addresses in the node list to the published ones. A node whose address has
+     * changed needs the tunnel before it can publish that.
      */
     private EncryptionState withListedAddresses(EncryptionState state) {
-        var keys = state.keys().stream().map(key -> new EncryptionState.NodeKey(key.node(), HostAddress.ipv4Of(nodeDirectory, key.node().value()).orElse(key.address()), key.key(), key.sendsEncrypted(), key.portsClosed(), key.nextKey())).toList();
-        return new EncryptionState(state.version(), state.enabled(), state.mayClosePlaintextPorts(), keys, state.pendingRotations());
+        var keys =
+                state.keys().stream()
+                        .map(key ->
+                                new EncryptionState.NodeKey(
+                                        key.node(),
+                                        HostAddress.ipv4Of(nodeDirectory, key.node().value())
+                                                .orElse(key.address()),
+                                        key.key(),
+                                        key.sendsEncrypted(),
+                                        key.portsClosed(),
+                                        key.nextKey()))
+                        .toList();
+        return new EncryptionState(
+                state.version(),
+                state.enabled(),
+                state.mayClosePlaintextPorts(),
+                keys,
+                state.pendingRotations());
     }
 
     private Optional<Set<String>> queryVoters() {

@@ -1,6 +1,5 @@
 package dev.belay.feature.image;
 
-import dev.belay.model.ByteProgress;
 import dev.belay.backup.Checksum;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
@@ -11,6 +10,7 @@ import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.TaskRegistry;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
+import dev.belay.model.ByteProgress;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -165,7 +165,11 @@ record ImageIngestion(
         if (reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason)) {
             reply = Reply.conflict(hideTemporaryPath(reason, file));
         }
-        return progressOrThrow(reply).map(update -> update.error().map(error -> ProgressLine.failed(hideTemporaryPath(error, file))).orElse(update));
+        return progressOrThrow(reply)
+                .map(update ->
+                        update.error()
+                                .map(error -> ProgressLine.failed(hideTemporaryPath(error, file)))
+                                .orElse(update));
     }
 
     static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {
@@ -194,7 +198,8 @@ record ImageIngestion(
      * the file. The file is deleted before the user sees the message.
      */
     private static String hideTemporaryPath(String error, Path file) {
-        return error.replaceFirst(" On this server, run: .*", " Provide an uncompressed ISO or disk image.")
+        return error.replaceFirst(
+                        " On this server, run: .*", " Provide an uncompressed ISO or disk image.")
                 .replace(file.toString(), "'" + file.getFileName() + "'");
     }
 }

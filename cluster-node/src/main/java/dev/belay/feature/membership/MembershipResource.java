@@ -1,6 +1,5 @@
 package dev.belay.feature.membership;
 
-import java.util.UUID;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
@@ -31,6 +30,7 @@ import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -76,11 +76,12 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                 MemberList memberList,
                 MembershipInput.Join command,
                 Optional<EncryptionState> encryption,
-            Optional<String> recoveryId) {
+                Optional<String> recoveryId) {
             return new JoinResponse(
                     memberList.version(),
                     memberList.nodes(),
-                    encryption.map(state -> withoutRemovedNodes(state, memberList, command)), recoveryId);
+                    encryption.map(state -> withoutRemovedNodes(state, memberList, command)),
+                    recoveryId);
         }
 
         /**
@@ -115,7 +116,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
      * @param removalRefusal returns why a node cannot be removed yet
      */
     public record MembershipContext(
-            boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal, Optional<UUID> recoveryId) {}
+            boolean isDynamic,
+            Function<ServerName, Optional<String>> removalRefusal,
+            Optional<UUID> recoveryId) {}
 
     private record JoinRequest(
             MembershipInput.Join command, Optional<EncryptionInput.Admit> keyRegistration) {}
@@ -236,7 +239,13 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                 replacementRefusal),
                         "Retrying is safe: the same token and name give the same result");
         var updatedEncryption = registerKey(neededRegistration);
-        return Responses.json(200, JoinResponse.of(memberList, command, updatedEncryption, context.recoveryId().map(UUID::toString)));
+        return Responses.json(
+                200,
+                JoinResponse.of(
+                        memberList,
+                        command,
+                        updatedEncryption,
+                        context.recoveryId().map(UUID::toString)));
     }
 
     /**

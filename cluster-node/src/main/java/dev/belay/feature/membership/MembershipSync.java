@@ -88,12 +88,18 @@ final class MembershipSync {
             LOG.info("cluster.voters applied: up to {} nodes will vote", pendingMaxVoters);
             pendingMaxVoters = 0;
         }
-        if (members.isFounded() && members.version() >= savedMembers.revision() && !savedMembers.updatedFrom(members).equals(savedMembers)) {
+        if (members.isFounded()
+                && members.version() >= savedMembers.revision()
+                && !savedMembers.updatedFrom(members).equals(savedMembers)) {
             applyMembers(members);
         }
         // Each node reports only its own address, so that a typing error on one node cannot spread.
-        if (savedMembers.movedNodes().contains(savedMembers.self()) && journal.clusterVersion() >= ADDRESS_CHANGE_CLUSTER_VERSION) {
-            boolean _ = tryCommit(new MembershipInput.SetAddress(savedMembers.self(), settings.self().address()));
+        if (savedMembers.movedNodes().contains(savedMembers.self())
+                && journal.clusterVersion() >= ADDRESS_CHANGE_CLUSTER_VERSION) {
+            boolean _ =
+                    tryCommit(
+                            new MembershipInput.SetAddress(
+                                    savedMembers.self(), settings.self().address()));
         }
         if (savedMembers.raftId().isEmpty()) {
             reconcileNonVoter();
@@ -166,7 +172,11 @@ final class MembershipSync {
         LOG.info("cluster members: {}", members.nodes().stream().map(Member::name).toList());
         var previous = savedMembers;
         save(previous.updatedFrom(members));
-        if (savedMembers.nodes().stream().anyMatch(node -> !previous.addressOf(node.name()).orElse(node.address()).equals(node.address()))) {
+        if (savedMembers.nodes().stream()
+                .anyMatch(node ->
+                        !previous.addressOf(node.name())
+                                .orElse(node.address())
+                                .equals(node.address()))) {
             // Raft connections keep their addresses for as long as the process runs.
             LOG.warn("a node's address has changed; restarting the node process");
             restart.run();
@@ -175,7 +185,8 @@ final class MembershipSync {
             settings.nodeDirectory()
                     .update(
                             SavedMembers.toNodes(
-                                    savedMembers.nodes(), settings.nodeDirectory().selfNode().port()));
+                                    savedMembers.nodes(),
+                                    settings.nodeDirectory().selfNode().port()));
         }
     }
 

@@ -1,17 +1,14 @@
 package dev.belay.feature.server;
 
-import java.util.concurrent.CompletableFuture;
-import dev.belay.http.HandlerGroup;
-import java.time.Duration;
-import dev.belay.os.Await;
-import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
@@ -23,7 +20,10 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireNames;
+import dev.belay.os.Await;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -116,13 +116,12 @@ record ServerResource(
         var response = submitConfirmation(request, server);
         // The first confirmation only fences the server. A VM on its only disk copy also needs the
         // one that counts as proof, which the server's entity accepts only after that.
-        return wasSpared && awaitFenced(name)
-                ? submitConfirmation(request, server)
-                : response;
+        return wasSpared && awaitFenced(name) ? submitConfirmation(request, server) : response;
     }
 
     private HttpResponse submitConfirmation(HttpRequest request, NodeInfo server) {
-        boolean isResponding = new NodeLookup(api.reader()).server(server.name().value()).reachable();
+        boolean isResponding =
+                new NodeLookup(api.reader()).server(server.name().value()).reachable();
         return submit(
                 Caller.of(request),
                 server,
@@ -139,9 +138,14 @@ record ServerResource(
 
     private boolean awaitFenced(String name) {
         var nodes = new NodeLookup(api.reader());
-        return HandlerGroup.await(CompletableFuture.supplyAsync(() ->
-                Await.until(FENCING_TIMEOUT, 100, () -> nodes.server(name).state().equals("fenced")),
-                Thread::startVirtualThread));
+        return HandlerGroup.await(
+                CompletableFuture.supplyAsync(
+                        () ->
+                                Await.until(
+                                        FENCING_TIMEOUT,
+                                        100,
+                                        () -> nodes.server(name).state().equals("fenced")),
+                        Thread::startVirtualThread));
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {

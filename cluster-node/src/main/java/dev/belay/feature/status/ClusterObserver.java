@@ -1,6 +1,5 @@
 package dev.belay.feature.status;
 
-import dev.belay.model.WireNames;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
@@ -14,6 +13,7 @@ import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.ObservedNode.Status;
 import dev.belay.feature.server.NodeView;
 import dev.belay.http.Caller;
+import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -90,7 +90,8 @@ public final class ClusterObserver {
         return new ObservedNode(
                 node.name(),
                 node.role().equals("server"),
-                WireNames.parse(Status.class, node.state().toUpperCase(Locale.ROOT).replace('-', '_')),
+                WireNames.parse(
+                        Status.class, node.state().toUpperCase(Locale.ROOT).replace('-', '_')),
                 node.server().orElse(new ServerState.Unknown()),
                 NodeView.describeState(node, disarmPeriod),
                 node.cutOffFrom(),

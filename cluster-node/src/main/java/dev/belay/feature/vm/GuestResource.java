@@ -26,8 +26,8 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Serves a guest's screen, serial console, screenshots and IP addresses. The screen and
- * console work even without a guest network.
+ * Serves a guest's screen, serial console, screenshots and IP addresses. The screen and console
+ * work even without a guest network.
  */
 record GuestResource(ApiContext api) implements Resource {
     /** Some browser-based viewers request this WebSocket subprotocol. */

@@ -1,9 +1,9 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import dev.belay.model.ServerName;
 
 /**
  * The outdated copies of a VM's disks, as the API shows them.
@@ -19,5 +19,8 @@ public record OutdatedCopiesView(Optional<String> refusal, List<Copy> copies) {
      * @param explanation what a start from this copy would lose, or why it is impossible
      */
     public record Copy(
-            ServerName server, Optional<Instant> outdatedSince, boolean usable, String explanation) {}
+            ServerName server,
+            Optional<Instant> outdatedSince,
+            boolean usable,
+            String explanation) {}
 }

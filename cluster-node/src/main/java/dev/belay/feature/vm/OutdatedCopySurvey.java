@@ -2,30 +2,30 @@ package dev.belay.feature.vm;
 
 import static java.util.stream.Collectors.joining;
 
-import java.util.ArrayList;
-import java.time.temporal.ChronoUnit;
 import dev.belay.admin.ClusterReader;
+import dev.belay.admin.ServerQueries;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
-import java.util.Comparator;
-import dev.belay.replica.DiskCopyStatus;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.http.HandlerGroup;
-import java.util.HashMap;
-import java.time.Instant;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
+import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.feature.vm.OutdatedCopiesView.Copy;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.ServerName;
-import dev.belay.admin.ServerQueries;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.server.ServerQueryHandler;
-import dev.belay.decision.VmInput;
-import dev.belay.feature.vm.OutdatedCopiesView.Copy;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * Combines what the cluster log and the servers know about a VM's outdated disk copies.
@@ -64,7 +64,8 @@ record OutdatedCopySurvey(
                         .filter(this::hasOutdatedCopy)
                         .map(this::describe)
                         .sorted(
-                                Comparator.comparing((Copy copy) -> copy.outdatedSince().orElse(Instant.MIN))
+                                Comparator.comparing((Copy copy) ->
+                                                copy.outdatedSince().orElse(Instant.MIN))
                                         .reversed())
                         .toList();
         var refusal =
@@ -118,7 +119,9 @@ record OutdatedCopySurvey(
     /** Refuses to give up data that may still be within reach. */
     private Optional<String> upToDateCopyRefusal() {
         for (var server : state.vm().upToDateServers()) {
-            if (statusOn(server).diskNames().containsAll(OutdatedCopies.disksWithData(state.vm()))) {
+            if (statusOn(server)
+                    .diskNames()
+                    .containsAll(OutdatedCopies.disksWithData(state.vm()))) {
                 return Optional.of(
                         "Server %s has up-to-date disks, so start the VM normally. If they are damaged, move their directory away first (see belay vm disks %s)"
                                 .formatted(server, state.name()));
@@ -138,7 +141,9 @@ record OutdatedCopySurvey(
                 ? Optional.empty()
                 : Optional.of(
                         "VM '%s' has no usable outdated copy.".formatted(state.name())
-                                + copies.stream().map(copy -> " " + copy.explanation()).collect(joining()));
+                                + copies.stream()
+                                        .map(copy -> " " + copy.explanation())
+                                        .collect(joining()));
     }
 
     private Copy describe(ServerName server) {
@@ -148,14 +153,16 @@ record OutdatedCopySurvey(
                 statusOn(server)
                         .problem()
                         .or(() -> missingDiskProblem(server, recorded))
-                        .or(() -> OutdatedCopyEligibility.serverRefusal(state.vm(), server, cluster));
+                        .or(() ->
+                                OutdatedCopyEligibility.serverRefusal(state.vm(), server, cluster));
         return new Copy(
                 server,
                 since,
                 problem.isEmpty(),
                 problem.map(reason ->
                                 ReplyAwaiter.asSentence(
-                                        "The copy on %s cannot be used: %s".formatted(server, reason)))
+                                        "The copy on %s cannot be used: %s"
+                                                .formatted(server, reason)))
                         .orElseGet(() -> describeLoss(server, since) + repairHints()));
     }
 

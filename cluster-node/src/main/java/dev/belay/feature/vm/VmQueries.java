@@ -192,7 +192,8 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
 
     /**
      * Opens a stream to the guest, on whichever server runs the VM. Opening {@link
-     * GuestEndpoint#FILE_SYSTEM_FREEZE} freezes the guest's file systems, so it has a longer timeout.
+     * GuestEndpoint#FILE_SYSTEM_FREEZE} freezes the guest's file systems, so it has a longer
+     * timeout.
      */
     public CompletionStage<Reply<RemoteStreams>> openGuestStreams(
             Present state, GuestEndpoint endpoint) {

@@ -461,7 +461,10 @@ public final class VmResource {
                             case VmInput.ChangeSpec(var spec, _) -> present.spec().equals(spec);
                             case VmInput.StartFromOutdatedCopy start ->
                                     present.vm().upToDateServers().contains(start.server())
-                                            && present.vm().diskHistory().predecessorEpoch().equals(start.baseEpoch());
+                                            && present.vm()
+                                                    .diskHistory()
+                                                    .predecessorEpoch()
+                                                    .equals(start.baseEpoch());
                             case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,

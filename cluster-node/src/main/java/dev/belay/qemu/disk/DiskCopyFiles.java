@@ -2,7 +2,6 @@ package dev.belay.qemu.disk;
 
 import static java.util.stream.Collectors.toMap;
 
-import java.util.stream.IntStream;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
@@ -26,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,10 +37,10 @@ import org.slf4j.LoggerFactory;
  * copies hold. If the primary has tracked the changes since then, a sync needs to transfer only
  * those changes.
  *
- * <p>A marker file records that a copy is incomplete (safety rule 18). {@code SYNC_INCOMPLETE} means that a
- * sync into the copy has not finished. {@code UNMERGED_OVERLAY} means that the latest writes are still in
- * overlay files, which a lockstep secondary created. A marker can also record that no guest has
- * used the copies yet.
+ * <p>A marker file records that a copy is incomplete (safety rule 18). {@code SYNC_INCOMPLETE}
+ * means that a sync into the copy has not finished. {@code UNMERGED_OVERLAY} means that the latest
+ * writes are still in overlay files, which a lockstep secondary created. A marker can also record
+ * that no guest has used the copies yet.
  *
  * <p>All methods block.
  */
@@ -170,7 +170,8 @@ public final class DiskCopyFiles {
     /** Undoes {@link #prepareForSync} if the primary never began to write. */
     private void undoUnstartedSync(VmName vm) throws IOException {
         var marker = markers.readMarker(vm);
-        var intactDisks = marker.isPresent() ? IntactDisks.in(paths.directory(vm)) : List.<String>of();
+        var intactDisks =
+                marker.isPresent() ? IntactDisks.in(paths.directory(vm)) : List.<String>of();
         if (intactDisks.isEmpty()) {
             return;
         }
@@ -255,7 +256,8 @@ public final class DiskCopyFiles {
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.ownsDirectory(vm, history)
                 || Files.exists(paths.rollbackFile(vm))
-                || marker.filter(current -> current.kind() != Marker.Kind.UNMERGED_OVERLAY).isPresent()
+                || marker.filter(current -> current.kind() != Marker.Kind.UNMERGED_OVERLAY)
+                        .isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
                     "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added or inherited disks appear there at the next start. See: belay vm disks %2$s"
@@ -367,7 +369,9 @@ public final class DiskCopyFiles {
         markers.writeMarker(
                 vm,
                 new Marker(
-                        Marker.Kind.SYNC_INCOMPLETE, epoch, disks.stream().map(DiskSpec::name).toList()));
+                        Marker.Kind.SYNC_INCOMPLETE,
+                        epoch,
+                        disks.stream().map(DiskSpec::name).toList()));
         markers.clearResyncBase(vm);
         markers.clearUnusedDisks(vm);
         markers.clearRolledBack(vm);
@@ -406,7 +410,8 @@ public final class DiskCopyFiles {
             throws IOException {
         boolean recreatesDisk =
                 IntStream.range(0, disks.size())
-                        .anyMatch(i -> paths.diskFile(vm, disks.get(i)).toFile().length() > sizes.get(i));
+                        .anyMatch(i ->
+                                paths.diskFile(vm, disks.get(i)).toFile().length() > sizes.get(i));
         return recreatesDisk || Files.exists(paths.rollbackFile(vm))
                 ? List.of()
                 : IntactDisks.in(paths.directory(vm));
@@ -497,7 +502,8 @@ public final class DiskCopyFiles {
     private List<String> unmergedDisks(VmName vm, Epoch epoch) throws IOException {
         return markers.readMarker(vm)
                 .filter(current ->
-                        current.kind() == Marker.Kind.UNMERGED_OVERLAY && current.epoch().equals(epoch))
+                        current.kind() == Marker.Kind.UNMERGED_OVERLAY
+                                && current.epoch().equals(epoch))
                 .map(Marker::disks)
                 .orElse(List.of());
     }
@@ -517,7 +523,8 @@ public final class DiskCopyFiles {
                 markers.removeMarker(vm);
             } else {
                 markers.writeMarker(
-                        vm, new Marker(Marker.Kind.UNMERGED_OVERLAY, epoch, List.copyOf(remaining)));
+                        vm,
+                        new Marker(Marker.Kind.UNMERGED_OVERLAY, epoch, List.copyOf(remaining)));
             }
         }
     }

@@ -1,16 +1,16 @@
 package dev.belay.qemu.disk;
 
-import java.util.ArrayList;
-import dev.belay.replica.DiskCopyStatus;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.Optional;
-import java.nio.file.Path;
-import java.io.UncheckedIOException;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+import dev.belay.replica.DiskCopyStatus;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Optional;
 
 /** Checks whether a VM could start from this server's copy of its disks, and changes nothing. */
 public final class DiskCopyInspection {
@@ -54,7 +54,8 @@ public final class DiskCopyInspection {
         return Files.exists(rollbackFile)
                 ? DiskCopyStatus.unusable(
                         firstEpoch,
-                        "the server was rolled back to a backup or snapshot, so the data may be older than Belay knows. To accept that, delete " + rollbackFile)
+                        "the server was rolled back to a backup or snapshot, so the data may be older than Belay knows. To accept that, delete "
+                                + rollbackFile)
                 : new DiskCopyStatus(firstEpoch, complete, Optional.empty());
     }
 }

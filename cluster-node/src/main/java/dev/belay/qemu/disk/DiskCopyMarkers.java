@@ -295,8 +295,8 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Undoes {@link #markRolledBack}. The caller must write the {@code SYNC_INCOMPLETE} marker first, so
-     * that the outdated copies never appear usable.
+     * Undoes {@link #markRolledBack}. The caller must write the {@code SYNC_INCOMPLETE} marker
+     * first, so that the outdated copies never appear usable.
      */
     void clearRolledBack(VmName vm) throws IOException {
         Files.deleteIfExists(paths.rollbackFile(vm));

@@ -1,6 +1,5 @@
 package dev.belay.qemu.disk;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
@@ -12,17 +11,21 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Times test writes to the storage of the VM disks. {@link DiskSensor} reports errors and hangs. */
+/**
+ * Times test writes to the storage of the VM disks. {@link DiskSensor} reports errors and hangs.
+ */
 public final class DiskSpeedSensor implements Sensor {
     private static final Logger log = LoggerFactory.getLogger(DiskSpeedSensor.class);
 
     /** An idle disk with a rate limit completes the first write at once. */
     private static final int WRITES_WHEN_IN_DOUBT = 4;
 
-    private static final Duration POLL_TIME_LIMIT = DiskSpeedHistory.SLOW_WRITE.multipliedBy(WRITES_WHEN_IN_DOUBT);
+    private static final Duration POLL_TIME_LIMIT =
+            DiskSpeedHistory.SLOW_WRITE.multipliedBy(WRITES_WHEN_IN_DOUBT);
 
     private final Path disksDir;
     private final BooleanSupplier isRecordedAsSlow;
@@ -62,7 +65,11 @@ public final class DiskSpeedSensor implements Sensor {
             if (lastActivity.isPresent()) {
                 long requests = activity.requests() - lastActivity.get().requests();
                 long bytes = activity.bytes() - lastActivity.get().bytes();
-                log.trace("test write: {} ms; {} requests, {} bytes", write.toMillis(), requests, bytes);
+                log.trace(
+                        "test write: {} ms; {} requests, {} bytes",
+                        write.toMillis(),
+                        requests,
+                        bytes);
                 history = history.with(lastSampleAt.elapsed(), write, requests, bytes);
             }
             lastActivity = Optional.of(activity);
@@ -71,12 +78,14 @@ public final class DiskSpeedSensor implements Sensor {
         }
         lastSampleAt = TimeMark.now();
         var health = history.health();
-        var reason = health == Health.DEGRADED ? "a write took %d ms".formatted(write.toMillis()) : "";
+        var reason =
+                health == Health.DEGRADED ? "a write took %d ms".formatted(write.toMillis()) : "";
         return List.of(new Component(Kind.DISK_SPEED, disksDir.toString(), health, reason));
     }
 
     private Duration timeWrite() throws IOException {
-        int maxWrites = history.isFast() && !isRecordedAsSlow.getAsBoolean() ? 1 : WRITES_WHEN_IN_DOUBT;
+        int maxWrites =
+                history.isFast() && !isRecordedAsSlow.getAsBoolean() ? 1 : WRITES_WHEN_IN_DOUBT;
         var start = TimeMark.now();
         int writes = 0;
         do {

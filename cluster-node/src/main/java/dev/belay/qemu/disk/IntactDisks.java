@@ -2,18 +2,18 @@ package dev.belay.qemu.disk;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.Arrays;
-import dev.belay.os.DurableFile;
 import dev.belay.model.Epoch;
-import java.nio.file.Files;
+import dev.belay.model.PairAddress;
+import dev.belay.model.VmName;
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import dev.belay.model.PairAddress;
-import java.nio.file.Path;
-import dev.belay.model.VmName;
-import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 
 /**
  * The list of the disks that still have their old contents although a sync has been prepared. It
@@ -21,7 +21,8 @@ import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
  * 35).
  *
  * <p>The file holds the sync's epoch and the disk names, one per line, and ends at the first zero
- * byte. It is exported over NBD, and the primary erases it before its first write. All methods block.
+ * byte. It is exported over NBD, and the primary erases it before its first write. All methods
+ * block.
  */
 public final class IntactDisks {
     public static final String EXPORT_NAME = "intact";

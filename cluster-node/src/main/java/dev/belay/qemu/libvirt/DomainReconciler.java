@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps this server's libvirt domains consistent with the cluster's adopted VMs, which libvirt
  * launches under Belay's control. Each VM's domain is claimed (marked as managed by Belay),
- * defined, and then tested with a {@link TrialStart}. A domain is unclaimed and removed from libvirt
- * when its VM leaves the cluster. The methods block and are not thread-safe.
+ * defined, and then tested with a {@link TrialStart}. A domain is unclaimed and removed from
+ * libvirt when its VM leaves the cluster. The methods block and are not thread-safe.
  */
 public final class DomainReconciler {
     private static final Logger log = LoggerFactory.getLogger(DomainReconciler.class);

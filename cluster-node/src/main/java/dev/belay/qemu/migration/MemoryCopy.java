@@ -1,8 +1,8 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.decision.replica.SyncRate;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.decision.replica.SyncRate;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
@@ -21,7 +21,6 @@ public final class MemoryCopy {
 
     private static final int MAX_DOWNTIME_MILLIS = 2_000;
     private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
-
 
     private static final Set<String> TERMINAL_STATUSES =
             Set.of("failed", "cancelled", "completed", "none");
@@ -52,7 +51,9 @@ public final class MemoryCopy {
                 true, "return-path", "pause-before-switchover", extraMigrationCapability);
         qmp.run(
                 "migrate-set-parameters",
-                parameters.put("max-bandwidth", bandwidthLimit).put("downtime-limit", downtimeLimitMillis(0)));
+                parameters
+                        .put("max-bandwidth", bandwidthLimit)
+                        .put("downtime-limit", downtimeLimitMillis(0)));
         qmp.run(
                 "migrate",
                 QmpClient.arguments()

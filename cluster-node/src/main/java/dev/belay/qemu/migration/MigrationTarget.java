@@ -1,6 +1,5 @@
 package dev.belay.qemu.migration;
 
-import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
@@ -8,6 +7,7 @@ import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;

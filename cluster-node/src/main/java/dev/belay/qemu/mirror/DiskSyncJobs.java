@@ -1,8 +1,5 @@
 package dev.belay.qemu.mirror;
 
-import dev.belay.qemu.disk.IntactDisks;
-import java.util.ArrayList;
-import dev.belay.qemu.replication.SyncThrottle;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
@@ -12,6 +9,7 @@ import dev.belay.model.spec.DiskKind;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -21,10 +19,12 @@ import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -383,12 +383,7 @@ public final class DiskSyncJobs {
                 copyingJobIds.add(job.path("device").asText());
             }
         }
-        return new SyncStatus(
-                position,
-                copiedBytes,
-                totalBytes,
-                copyingJobIds,
-                isScanningForHoles);
+        return new SyncStatus(position, copiedBytes, totalBytes, copyingJobIds, isScanningForHoles);
     }
 
     private void finishResyncJobs() {
@@ -456,7 +451,8 @@ public final class DiskSyncJobs {
             return "the block job no longer exists";
         }
         return switch (job.path("io-status").asText()) {
-            case "failed" -> "lost connection, read error on this server, or write error on the other";
+            case "failed" ->
+                    "lost connection, read error on this server, or write error on the other";
             case "nospace" -> "the other server is out of disk space";
             default -> job.path("error").asText("");
         };

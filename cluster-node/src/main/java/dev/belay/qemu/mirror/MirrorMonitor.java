@@ -1,17 +1,16 @@
 package dev.belay.qemu.mirror;
 
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.BlockingQueue;
 import dev.belay.cluster.liveness.ConnectErrors;
 import dev.belay.model.PairAddress;
-import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
@@ -73,7 +72,8 @@ public final class MirrorMonitor {
         this.mirrorAddress = mirrorAddress;
         this.timeout = timeout;
         this.hadQuorumContactSince = hadQuorumContactSince;
-        this.maxUnanswered = mirrorHoldsOnlyValidCopy ? MAX_UNANSWERED_FOR_ONLY_COPY : MAX_UNANSWERED;
+        this.maxUnanswered =
+                mirrorHoldsOnlyValidCopy ? MAX_UNANSWERED_FOR_ONLY_COPY : MAX_UNANSWERED;
         this.probeInterval = timeout.dividedBy(MAX_UNANSWERED);
     }
 

@@ -46,7 +46,8 @@ public final class LinkSpeedSensor implements Sensor {
         var components = new ArrayList<Component>();
         for (var peer : nodes.servers()) {
             if (!peer.name().equals(nodes.self())) {
-                var sample = sample(traffic, traffic.isEmpty() ? List.of() : resolve(peer.address()));
+                var sample =
+                        sample(traffic, traffic.isEmpty() ? List.of() : resolve(peer.address()));
                 log.trace("link to {}: {}", peer.name(), sample);
                 var history = histories.getOrDefault(peer.name(), LinkHistory.EMPTY).with(sample);
                 histories.put(peer.name(), history);

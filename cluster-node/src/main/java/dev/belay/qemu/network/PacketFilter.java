@@ -1,7 +1,5 @@
 package dev.belay.qemu.network;
 
-import java.util.function.BooleanSupplier;
-import java.util.Set;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.os.BootClock;
@@ -17,11 +15,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -369,7 +369,9 @@ public final class PacketFilter {
         return deadlines.getOrDefault(tap, CLOSED) == HELD_OPEN;
     }
 
-    /** Undoes {@link #holdOpen}, and throws unless the kernel will close the taps by the deadline. */
+    /**
+     * Undoes {@link #holdOpen}, and throws unless the kernel will close the taps by the deadline.
+     */
     public void stopHoldingOpen(Collection<String> taps, long deadline) {
         if (taps.isEmpty()) {
             return;
@@ -448,7 +450,11 @@ public final class PacketFilter {
     }
 
     private long latestDeadline() {
-        return deadlines.values().stream().mapToLong(Long::longValue).filter(deadline -> deadline != HELD_OPEN).max().orElse(MUTED);
+        return deadlines.values().stream()
+                .mapToLong(Long::longValue)
+                .filter(deadline -> deadline != HELD_OPEN)
+                .max()
+                .orElse(MUTED);
     }
 
     private Map<String, Long> timeoutsMillis(long now, long allowanceNanos) {

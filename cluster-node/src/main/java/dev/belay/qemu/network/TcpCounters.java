@@ -59,7 +59,9 @@ public record TcpCounters(
         return connections;
     }
 
-    /** Returns the traffic since an earlier reading, even if a packet counter has wrapped around. */
+    /**
+     * Returns the traffic since an earlier reading, even if a packet counter has wrapped around.
+     */
     public TcpCounters since(TcpCounters earlier) {
         return new TcpCounters(
                 local,
@@ -87,29 +89,39 @@ public record TcpCounters(
                 .rewind();
     }
 
-    private static void readReplies(Netlink netlink, Map<Long, TcpCounters> connections) throws IOException {
+    private static void readReplies(Netlink netlink, Map<Long, TcpCounters> connections)
+            throws IOException {
         while (true) {
             var reply = netlink.receive();
-            for (int start = 0; start < reply.limit(); start += Netlink.align(reply.getInt(start))) {
+            for (int start = 0;
+                    start < reply.limit();
+                    start += Netlink.align(reply.getInt(start))) {
                 int type = reply.getShort(start + 4);
                 var body =
-                        reply.slice(start + Netlink.HEADER_BYTES, reply.getInt(start) - Netlink.HEADER_BYTES)
+                        reply.slice(
+                                        start + Netlink.HEADER_BYTES,
+                                        reply.getInt(start) - Netlink.HEADER_BYTES)
                                 .order(ByteOrder.nativeOrder());
                 if (type == SOCK_DIAG_BY_FAMILY) {
-                    parse(body).ifPresent(counters -> connections.put(body.getLong(COOKIE), counters));
+                    parse(body)
+                            .ifPresent(counters -> connections.put(body.getLong(COOKIE), counters));
                 } else if (type == NLMSG_DONE && body.getInt(0) == 0) {
                     return;
                 } else {
-                    throw new IOException("the kernel module tcp_diag is unavailable: error " + -body.getInt(0));
+                    throw new IOException(
+                            "the kernel module tcp_diag is unavailable: error " + -body.getInt(0));
                 }
             }
         }
     }
 
     private static Optional<TcpCounters> parse(ByteBuffer body) throws IOException {
-        for (int start = ATTRIBUTES; start < body.limit(); start += Netlink.align(body.getShort(start))) {
+        for (int start = ATTRIBUTES;
+                start < body.limit();
+                start += Netlink.align(body.getShort(start))) {
             int info = start + 4;
-            if (body.getShort(start + 2) == INET_DIAG_INFO && start + body.getShort(start) > info + DSACK_DUPS) {
+            if (body.getShort(start + 2) == INET_DIAG_INFO
+                    && start + body.getShort(start) > info + DSACK_DUPS) {
                 return Optional.of(
                         new TcpCounters(
                                 address(body, SOURCE),

@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.decision.SyncStage;
 import dev.belay.job.ProgressStream;
 import dev.belay.qemu.disk.BulkQueue;
@@ -16,6 +15,7 @@ import dev.belay.qemu.replication.CopyTimeEstimator;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;

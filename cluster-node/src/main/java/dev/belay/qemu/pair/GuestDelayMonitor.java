@@ -1,22 +1,22 @@
 package dev.belay.qemu.pair;
 
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.CompletableFuture;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.os.Await;
 import dev.belay.replica.ReplicaEvent;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /**
- * Reports that mirrored writes or checkpoints repeatedly delay a primary's guest. The guest may just
- * be busy, so this alone never ends the pair (safety rule 37).
+ * Reports that mirrored writes or checkpoints repeatedly delay a primary's guest. The guest may
+ * just be busy, so this alone never ends the pair (safety rule 37).
  */
 final class GuestDelayMonitor {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
@@ -33,7 +33,8 @@ final class GuestDelayMonitor {
     private final Consumer<ReplicaEvent> listener;
     private final List<Long> delayedSeconds = new ArrayList<>();
     private Optional<Writes> lastWrites = Optional.empty();
-    private CompletableFuture<JsonNode> query = CompletableFuture.completedFuture(MissingNode.getInstance());
+    private CompletableFuture<JsonNode> query =
+            CompletableFuture.completedFuture(MissingNode.getInstance());
     private volatile boolean overBudget;
 
     GuestDelayMonitor(PairMember member, Consumer<ReplicaEvent> listener) {
@@ -56,13 +57,16 @@ final class GuestDelayMonitor {
             var pause = member.checkpoints().longestPause(sampleStartNanos, now);
             sampleStartNanos = now;
             overBudget = write.compareTo(WRITE_BUDGET) > 0 || pause.compareTo(PAUSE_BUDGET) > 0;
-            // QEMU counts a write only when it completes, so a long write stands for several samples.
+            // QEMU counts a write only when it completes, so a long write stands for several
+            // samples.
             delayedSeconds.add(overBudget ? Math.max(1, write.toSeconds()) : 0);
             if (delayedSeconds.size() > WINDOW_SECONDS) {
                 delayedSeconds.removeFirst();
             }
             if (delayedSeconds.stream().mapToLong(Long::longValue).sum() >= MIN_DELAYED_SECONDS) {
-                listener.accept(new ReplicaEvent.GuestDelayed(member.replica().replicaId(), member.state().peer()));
+                listener.accept(
+                        new ReplicaEvent.GuestDelayed(
+                                member.replica().replicaId(), member.state().peer()));
             }
         }
         overBudget = false;
@@ -84,7 +88,9 @@ final class GuestDelayMonitor {
             var writes = parse(query.get(INTERVAL.toMillis(), TimeUnit.MILLISECONDS));
             var earlier = lastWrites.orElse(writes);
             lastWrites = Optional.of(writes);
-            return Duration.ofNanos((writes.nanos() - earlier.nanos()) / Math.max(1, writes.count() - earlier.count()));
+            return Duration.ofNanos(
+                    (writes.nanos() - earlier.nanos())
+                            / Math.max(1, writes.count() - earlier.count()));
         } catch (TimeoutException _) {
             // QEMU may be blocked on its peer.
             return INTERVAL;
@@ -103,7 +109,9 @@ final class GuestDelayMonitor {
         for (var disk : disks) {
             var stats = disk.path("stats");
             count += stats.path("wr_operations").asLong();
-            nanos += stats.path("wr_total_time_ns").asLong() + stats.path("flush_total_time_ns").asLong();
+            nanos +=
+                    stats.path("wr_total_time_ns").asLong()
+                            + stats.path("flush_total_time_ns").asLong();
         }
         return new Writes(count, nanos);
     }

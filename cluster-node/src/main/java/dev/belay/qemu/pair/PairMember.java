@@ -38,8 +38,8 @@ import org.slf4j.LoggerFactory;
  * servers) that are linked for lockstep, disk mirroring or migration. This class tracks the local
  * replica's role and disks until the pair is dissolved.
  *
- * <p>Besides the stages below, a primary can enter MIGRATED, once it has migrated its guest, or BORROWING, in which
- * the guest runs on the mirror's disks only.
+ * <p>Besides the stages below, a primary can enter MIGRATED, once it has migrated its guest, or
+ * BORROWING, in which the guest runs on the mirror's disks only.
  *
  * <pre>
  *  primary    SYNCING --synced--> LOCKSTEP_PRIMARY or MIRRORED --+
@@ -76,8 +76,9 @@ public final class PairMember {
     private volatile boolean diskStalled;
 
     /**
-     * Ensures that the transition to LOCKSTEP_SECONDARY either completes before {@link #beginLeavingPair} or
-     * never starts. This is a separate lock because the transition blocks on disk I/O.
+     * Ensures that the transition to LOCKSTEP_SECONDARY either completes before {@link
+     * #beginLeavingPair} or never starts. This is a separate lock because the transition blocks on
+     * disk I/O.
      */
     private final Object transitionLock = new Object();
 
@@ -242,7 +243,8 @@ public final class PairMember {
      */
     private void blockOutputAtExitIfLeading() {
         synchronized (transitionLock) {
-            if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY && !peerLossHandler.isLeavingPair()) {
+            if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
+                    && !peerLossHandler.isLeavingPair()) {
                 packetFilter.closeTapsAtExit(replica.taps());
             }
         }

@@ -140,14 +140,15 @@ public final class PeerLossHandler {
      * rule 23).
      */
     void restoreFromMarker() {
-        if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY && Files.exists(peerLostMarker())) {
+        if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY
+                && Files.exists(peerLostMarker())) {
             onPeerLost("contact was lost before the node restarted");
         }
     }
 
     /**
-     * Records the loss on a lockstep primary. The marker file needs no
-     * fsync, because QEMU would not survive a machine crash either.
+     * Records the loss on a lockstep primary. The marker file needs no fsync, because QEMU would
+     * not survive a machine crash either.
      */
     private void writePeerLostMarker() {
         if (member.state().stage() != PairState.Stage.LOCKSTEP_PRIMARY) {

@@ -24,9 +24,7 @@ public final class GuestChannelFactory {
         this.pauseTracker = pauseTracker;
     }
 
-    /**
-     * Opens a channel to the endpoint. This method blocks briefly.
-     */
+    /** Opens a channel to the endpoint. This method blocks briefly. */
     public DataChannel open(GuestEndpoint endpoint) throws IOException {
         var files = replica.files();
         return switch (endpoint) {

@@ -65,7 +65,9 @@ public final class LeaseExemption {
                     && !isInEffect(filter)
                     && replica.watchdogs().disarm()
                     && filter.holdOpen(replica.taps(), this::isAlive)) {
-                log.info("{} needs no lease, because it has the only disk copy", replica.replicaId());
+                log.info(
+                        "{} needs no lease, because it has the only disk copy",
+                        replica.replicaId());
             }
         } finally {
             lock.unlock();

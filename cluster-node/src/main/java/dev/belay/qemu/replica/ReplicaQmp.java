@@ -240,7 +240,9 @@ public final class ReplicaQmp {
             }
         }
 
-        /** A mirror's exit is detected elsewhere, and follows shortly after its connection closes. */
+        /**
+         * A mirror's exit is detected elsewhere, and follows shortly after its connection closes.
+         */
         private void reconnectUnlessExiting() {
             if (Await.sleepMillis(RECONNECT_DELAY_MILLIS) && replica.isMainProcessAlive()) {
                 reconnect();

@@ -1,17 +1,17 @@
 package dev.belay.qemu.replica;
 
-import java.util.concurrent.atomic.AtomicBoolean;
-import dev.belay.os.TimeMark;
-import java.util.function.Predicate;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.io.IOException;
 import dev.belay.os.BootClock;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.watchdog.Watchdog;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

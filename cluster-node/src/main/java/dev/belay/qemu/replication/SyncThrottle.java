@@ -65,7 +65,11 @@ public final class SyncThrottle implements AutoCloseable {
      * @param activeSyncs counts the syncs that are sending; shared by all throttles of this server
      */
     public SyncThrottle(
-            LinkMeter meter, String peerHost, BooleanSupplier areGuestsDelayed, boolean isUrgent, AtomicInteger activeSyncs) {
+            LinkMeter meter,
+            String peerHost,
+            BooleanSupplier areGuestsDelayed,
+            boolean isUrgent,
+            AtomicInteger activeSyncs) {
         this.meter = meter;
         this.peerHost = peerHost;
         this.areGuestsDelayed = areGuestsDelayed;
@@ -140,7 +144,12 @@ public final class SyncThrottle implements AutoCloseable {
                 isCongested || areGuestsDelayed.getAsBoolean()
                         ? rate.slower(throughput, maxSlowdown())
                         : rate.faster(throughput);
-        log.debug("sync to {}: {} bytes/s, congested: {}, {}", peerHost, throughput, isCongested, rate);
+        log.debug(
+                "sync to {}: {} bytes/s, congested: {}, {}",
+                peerHost,
+                throughput,
+                isCongested,
+                rate);
         if (rate.limit() != SyncRate.UNLIMITED && !hasLoggedSlowdown) {
             hasLoggedSlowdown = true;
             log.info("Limiting the speed of a sync to {} in favor of running VMs", peerHost);

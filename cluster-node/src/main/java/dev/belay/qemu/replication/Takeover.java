@@ -1,6 +1,5 @@
 package dev.belay.qemu.replication;
 
-import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
 import dev.belay.model.spec.DiskSpec;
@@ -8,6 +7,7 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.GuestPriority;

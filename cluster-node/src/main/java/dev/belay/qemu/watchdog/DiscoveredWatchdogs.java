@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each of the VM's processes has a watchdog, whose deadline must be extended whenever the
  * server's lease is renewed. If an extension is late, the watchdog pauses the VM, or kills it if
- * the VM cannot pause. Deserializing the whole {@link Manifest} could take too long in a new
- * JVM, so this class reads only two of its fields.
+ * the VM cannot pause. Deserializing the whole {@link Manifest} could take too long in a new JVM,
+ * so this class reads only two of its fields.
  */
 public final class DiscoveredWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(DiscoveredWatchdogs.class);

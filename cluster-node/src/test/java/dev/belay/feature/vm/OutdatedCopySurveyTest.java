@@ -3,36 +3,36 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.vm.state.DiskChange;
-import org.junit.jupiter.api.BeforeEach;
-import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.lifecycle.VmDecisionContext;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.state.DiskChange;
+import dev.belay.decision.vm.state.OutdatedCopies;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.http.ProblemException;
 import dev.belay.model.DesiredState;
-import dev.belay.replica.DiskCopyStatus;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
-import java.util.HashMap;
-import dev.belay.model.Incarnation;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.replica.DiskCopyStatus;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import dev.belay.decision.vm.state.OutdatedCopies;
-import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.http.ProblemException;
-import dev.belay.model.ReplicaId;
-import dev.belay.model.ServerName;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import dev.belay.decision.VmAction;
-import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmEventHandler;
-import dev.belay.decision.VmInput;
-import dev.belay.model.VmName;
-import dev.belay.model.spec.VmSpec;
-import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 
 /** The VM was mirrored to bravo and then to charlie. It lost both mirrors, and then alpha. */
 class OutdatedCopySurveyTest {
@@ -45,7 +45,8 @@ class OutdatedCopySurveyTest {
 
     private final Map<ServerName, DiskCopyStatus> statuses = new HashMap<>();
     private ClusterView cluster =
-            new ClusterView(List.of(server(ALPHA, false), server(BRAVO, true), server(CHARLIE, true)));
+            new ClusterView(
+                    List.of(server(ALPHA, false), server(BRAVO, true), server(CHARLIE, true)));
     private VmState state = VmEventHandler.INITIAL_STATE;
     private OutdatedCopies history = OutdatedCopies.NONE;
 
@@ -59,7 +60,17 @@ class OutdatedCopySurveyTest {
 
     private static ClusterView.ServerView server(ReplicaId id, boolean isUp) {
         return new ClusterView.ServerView(
-                id.server(), id.incarnation(), isUp, isUp, false, false, false, 1024, 1024, Optional.empty(), Optional.empty());
+                id.server(),
+                id.incarnation(),
+                isUp,
+                isUp,
+                false,
+                false,
+                false,
+                1024,
+                1024,
+                Optional.empty(),
+                Optional.empty());
     }
 
     private void apply(VmEvent event) {
@@ -69,7 +80,9 @@ class OutdatedCopySurveyTest {
     }
 
     private void reportFiles(ReplicaId id, String... disks) {
-        statuses.put(id.server(), new DiskCopyStatus(Optional.of(id.epoch()), List.of(disks), Optional.empty()));
+        statuses.put(
+                id.server(),
+                new DiskCopyStatus(Optional.of(id.epoch()), List.of(disks), Optional.empty()));
     }
 
     private OutdatedCopySurvey survey() {
@@ -94,7 +107,9 @@ class OutdatedCopySurveyTest {
         for (var mirror : List.of(BRAVO, CHARLIE)) {
             apply(new VmEvent.PairGranted(AT, ALPHA, mirror));
             apply(new VmEvent.MirrorReached(AT, ALPHA, mirror));
-            apply(new VmEvent.SoloGranted(AT.plusSeconds(mirror.epoch().value()), ALPHA, mirror, ""));
+            apply(
+                    new VmEvent.SoloGranted(
+                            AT.plusSeconds(mirror.epoch().value()), ALPHA, mirror, ""));
             apply(new VmEvent.SoloReached(AT, ALPHA));
             apply(new VmEvent.LoserEnded(AT, mirror, ""));
             reportFiles(mirror, "root");
@@ -140,7 +155,8 @@ class OutdatedCopySurveyTest {
         reportFiles(ALPHA, "root");
         assertThat(survey().toView().refusal().orElseThrow()).contains("start the VM normally");
         statuses.put(ALPHA.server(), DiskCopyStatus.MISSING);
-        assertThat(survey().toView().copies().getFirst().explanation()).contains("alpha is up", "missing");
+        assertThat(survey().toView().copies().getFirst().explanation())
+                .contains("alpha is up", "missing");
         assertThat(survey().toView().refusal()).isEmpty();
     }
 
@@ -164,7 +180,8 @@ class OutdatedCopySurveyTest {
     void refusesServerWithoutUsableCopy() {
         statuses.remove(CHARLIE.server());
         for (var server : List.of("alpha", "charlie", "", "../x")) {
-            assertThatThrownBy(() -> survey().requestFor(server)).isInstanceOf(ProblemException.class);
+            assertThatThrownBy(() -> survey().requestFor(server))
+                    .isInstanceOf(ProblemException.class);
         }
     }
 }

@@ -50,7 +50,8 @@ class DiskCopyInventoryTest {
             Files.createFile(paths.activeOverlay(VM, disk, EPOCH));
             Files.createFile(paths.hiddenOverlay(VM, disk, EPOCH));
         }
-        markers.writeMarker(VM, new Marker(Marker.Kind.UNMERGED_OVERLAY, EPOCH, List.of("data", "root")));
+        markers.writeMarker(
+                VM, new Marker(Marker.Kind.UNMERGED_OVERLAY, EPOCH, List.of("data", "root")));
 
         new DiskCopyInventory(settings)
                 .remove(

@@ -3,21 +3,21 @@ package dev.belay.qemu.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.api.BeforeEach;
-import dev.belay.replica.DiskCopyStatus;
 import dev.belay.decision.DiskHistory;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.Epoch;
-import java.nio.file.Files;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.replica.DiskCopyStatus;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import dev.belay.model.VmName;
-import dev.belay.model.spec.VmSpec;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that an outdated copy stays usable until a resync begins to write to it. */
 class IntactDisksTest {
@@ -88,7 +88,9 @@ class IntactDisksTest {
 
     @Test
     void ignoresCopyFromBeforeRevert() {
-        assertThat(DiskCopyInspection.inspect(copies.paths(), VM, new DiskHistory(new Epoch(1), true)))
+        assertThat(
+                        DiskCopyInspection.inspect(
+                                copies.paths(), VM, new DiskHistory(new Epoch(1), true)))
                 .isEqualTo(DiskCopyStatus.MISSING);
     }
 }

@@ -96,7 +96,8 @@ class PreviousClusterDisksTest {
     @Test
     void reportsPartialCopyAsIncompleteAfterMovingItAside() throws IOException {
         new DiskCopyMarkers(paths)
-                .writeMarker(VM, new Marker(Marker.Kind.SYNC_INCOMPLETE, new Epoch(2), List.of("root")));
+                .writeMarker(
+                        VM, new Marker(Marker.Kind.SYNC_INCOMPLETE, new Epoch(2), List.of("root")));
         diskCopies.moveAllAside();
         assertThat(
                         new DiskCopyInventory(FormerVmDisksTest.settings(dir))

@@ -20,7 +20,8 @@ class PeerResumeGraceTest {
 
             watchdogs.onLeaseGranted(Long.MAX_VALUE, () -> {});
 
-            await().atMost(Duration.ofMinutes(1)).until(() -> watchdogs.wasLeaseGrantedSince(start));
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> watchdogs.wasLeaseGrantedSince(start));
             assertThat(Duration.ofNanos(System.nanoTime() - start))
                     .isGreaterThanOrEqualTo(Duration.ofSeconds(2));
         } finally {

@@ -71,7 +71,7 @@ class ReplicaCommandAndFilesTest {
                     0,
                     Duration.ofMillis(250),
                     Duration.ofSeconds(90),
-                QemuSettings.DEFAULT_TIMEOUT,
+                    QemuSettings.DEFAULT_TIMEOUT,
                     PairSettings.DEFAULT,
                     ConfinementSettings.DEFAULT);
 

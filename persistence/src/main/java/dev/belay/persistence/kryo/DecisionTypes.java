@@ -99,7 +99,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(218, ServerState.Maintenance.class);
         registry.nested(219, Component.class);
         registry.nested(220, Component.Kind.class);
-        registry.since(4, Component.Kind.DISK_SPEED, Component.Kind.LINK_LOSS, Component.Kind.LINK_DELAY);
+        registry.since(
+                4, Component.Kind.DISK_SPEED, Component.Kind.LINK_LOSS, Component.Kind.LINK_DELAY);
         registry.nested(221, Component.Health.class);
         registry.nested(222, QemuInfo.class);
         registry.extensible(225, SerializationDefaults.ORPHANED_DISKS, 4);
@@ -162,8 +163,16 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(415, MembershipInput.Join.class, since(2));
         registry.nested(416, MembershipInput.Remove.class, since(2));
         registry.nested(417, MembershipInput.SetMaxVoters.class, since(2));
-        registry.persisted(930, "cluster.ClusterRecovered/1", MembershipEvent.ClusterRecovered.class, since(4));
-        registry.persisted(931, "cluster.NodeAddressChanged/1", MembershipEvent.NodeAddressChanged.class, since(4));
+        registry.persisted(
+                930,
+                "cluster.ClusterRecovered/1",
+                MembershipEvent.ClusterRecovered.class,
+                since(4));
+        registry.persisted(
+                931,
+                "cluster.NodeAddressChanged/1",
+                MembershipEvent.NodeAddressChanged.class,
+                since(4));
         registry.nested(932, MembershipInput.SetAddress.class, since(4));
         registry.nested(410, ClusterInput.Disarm.class);
         registry.nested(411, ClusterInput.Arm.class);

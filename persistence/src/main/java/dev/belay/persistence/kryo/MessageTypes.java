@@ -2,7 +2,6 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
-import dev.belay.replica.DiskCopyStatus;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -14,6 +13,7 @@ import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ListedBackup;
 import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
@@ -144,7 +144,10 @@ public final class MessageTypes implements KryoTypes {
         registry.message(
                 922, "node.InspectDiskCopy", ServerQueryHandler.InspectDiskCopy.class, since(4));
         registry.message(
-                923, "node.DiskCopyInspected", ServerQueryHandler.DiskCopyInspected.class, since(4));
+                923,
+                "node.DiskCopyInspected",
+                ServerQueryHandler.DiskCopyInspected.class,
+                since(4));
         registry.nested(924, DiskCopyStatus.class, since(4));
         registry.message(562, "node.RemoveDisk", ServerQueryHandler.RemoveDisk.class);
         registry.message(563, "node.DiskRemoved", ServerQueryHandler.RemovalResult.class);

@@ -1,26 +1,26 @@
 package dev.belay.persistence.raft;
 
-import org.apache.pekko.actor.setup.ActorSystemSetup;
-import java.util.function.BiConsumer;
-import org.apache.pekko.actor.BootstrapSetup;
-import dev.belay.cluster.version.ClusterVersion;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.GuardedEvent;
-import java.io.IOException;
 import dev.belay.model.JournalEvent;
-import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.kryo.KryoSerializer;
-import java.util.List;
-import org.apache.pekko.persistence.PersistentRepr;
-import dev.belay.persistence.raft.codec.Query;
-import dev.belay.persistence.raft.voter.RaftLogCopy;
-import org.apache.pekko.serialization.SerializationExtension;
-import dev.belay.persistence.raft.codec.StoredEvent;
-import java.util.UUID;
 import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.RaftLogCopy;
+import java.io.IOException;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.BiConsumer;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.actor.BootstrapSetup;
+import org.apache.pekko.actor.setup.ActorSystemSetup;
+import org.apache.pekko.persistence.PersistentRepr;
+import org.apache.pekko.serialization.SerializationExtension;
 
 /** Reads and appends the events in a {@link RaftLogCopy}, without a running node. */
 public final class OfflineJournal implements AutoCloseable {
@@ -40,18 +40,29 @@ public final class OfflineJournal implements AutoCloseable {
      */
     public OfflineJournal(RaftLogCopy log, Config nodeConfig) {
         this.log = log;
-        var config = ConfigFactory.parseString("pekko { actor.provider = local, loggers = [], loglevel = OFF, stdout-loglevel = OFF }")
-                .withFallback(nodeConfig.withOnlyPath("belay.kryo"))
-                .withFallback(ConfigFactory.defaultReference());
-        system = ActorSystem.create("offline", ActorSystemSetup.create(BootstrapSetup.create(config), KryoSerializer.setup()));
+        var config =
+                ConfigFactory.parseString(
+                                "pekko { actor.provider = local, loggers = [], loglevel = OFF, stdout-loglevel = OFF }")
+                        .withFallback(nodeConfig.withOnlyPath("belay.kryo"))
+                        .withFallback(ConfigFactory.defaultReference());
+        system =
+                ActorSystem.create(
+                        "offline",
+                        ActorSystemSetup.create(
+                                BootstrapSetup.create(config), KryoSerializer.setup()));
     }
 
     /** Passes all events, with their persistence IDs, in the order in which they were stored. */
     public void forEachEvent(BiConsumer<String, Object> consumer) {
         long offset = 1;
-        while (log.query(new Query.History(offset, PAGE_EVENTS, PAGE_BYTES)) instanceof JournalReply.History(var page) && !page.isEmpty()) {
+        while (log.query(new Query.History(offset, PAGE_EVENTS, PAGE_BYTES))
+                        instanceof JournalReply.History(var page)
+                && !page.isEmpty()) {
             for (var entry : page) {
-                var stored = SerializationExtension.get(system).deserialize(entry.event().bytes(), PersistentRepr.class).get();
+                var stored =
+                        SerializationExtension.get(system)
+                                .deserialize(entry.event().bytes(), PersistentRepr.class)
+                                .get();
                 consumer.accept(entry.persistenceId(), stored.payload());
             }
             offset = page.getLast().offset() + 1;
@@ -59,12 +70,27 @@ public final class OfflineJournal implements AutoCloseable {
     }
 
     public void append(String persistenceId, JournalEvent event) throws IOException {
-        if (!(log.query(new Query.HighestSequenceNr(persistenceId)) instanceof JournalReply.HighestSequenceNr(var highest))) {
+        if (!(log.query(new Query.HighestSequenceNr(persistenceId))
+                instanceof JournalReply.HighestSequenceNr(var highest))) {
             throw new IOException("Cannot read the events of " + persistenceId);
         }
-        var stored = PersistentRepr.apply(event, highest + 1, persistenceId, "", false, ActorRef.noSender(), writerId);
+        var stored =
+                PersistentRepr.apply(
+                        event,
+                        highest + 1,
+                        persistenceId,
+                        "",
+                        false,
+                        ActorRef.noSender(),
+                        writerId);
         var bytes = SerializationExtension.get(system).serialize(stored).get();
-        log.apply(new Command.Append(persistenceId, writerId, true, List.of(new StoredEvent(highest + 1, bytes)), event instanceof GuardedEvent guarded ? guarded.guards() : List.of()));
+        log.apply(
+                new Command.Append(
+                        persistenceId,
+                        writerId,
+                        true,
+                        List.of(new StoredEvent(highest + 1, bytes)),
+                        event instanceof GuardedEvent guarded ? guarded.guards() : List.of()));
     }
 
     public void upgradeToNewestVersion() throws IOException {

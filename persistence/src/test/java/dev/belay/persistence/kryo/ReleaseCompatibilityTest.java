@@ -1,6 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.model.WireNames;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
@@ -9,6 +8,7 @@ import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.WireNames;
 import dev.belay.persistence.kryo.testing.RandomValueGenerator;
 import dev.belay.persistence.kryo.testing.ReleaseClassLoader;
 import java.io.IOException;
@@ -305,7 +305,8 @@ class ReleaseCompatibilityTest {
                     received instanceof Collection<?> receivedItems
                             && items.size() == receivedItems.size()
                             && items.stream().allMatch(item -> hasMatch(item, receivedItems));
-            case Enum<?> constant -> WireNames.of(constant).equals(WireNames.of((Enum<?>) received));
+            case Enum<?> constant ->
+                    WireNames.of(constant).equals(WireNames.of((Enum<?>) received));
             case ActorRef<?> _ -> true;
             default -> Objects.deepEquals(sent, received);
         };

@@ -1,6 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.model.WireNames;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -53,6 +52,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.WireNames;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.KernelBoot;
@@ -446,7 +446,8 @@ class StoredTypesTest {
                 "cluster.VotersChosen/1",
                 new MembershipEvent.MaxVotersSet(TIMESTAMP, 5, List.of(member), 2),
                 "cluster.ClusterRecovered/1",
-                new MembershipEvent.ClusterRecovered(TIMESTAMP, member, List.of(new ServerName("bravo"))),
+                new MembershipEvent.ClusterRecovered(
+                        TIMESTAMP, member, List.of(new ServerName("bravo"))),
                 "cluster.NodeAddressChanged/1",
                 new MembershipEvent.NodeAddressChanged(TIMESTAMP, ALPHA, "10.0.1.11"),
                 "cluster.state.Roster/1",
@@ -572,9 +573,7 @@ class StoredTypesTest {
         return samples;
     }
 
-    /**
-     * Returns samples for drills (failover tests).
-     */
+    /** Returns samples for drills (failover tests). */
     private static Map<String, Object> drillSamples() {
         var schedule = Optional.of(new DrillPlan.Schedule(3, 30, "Europe/Berlin", false));
         return Map.of(
@@ -584,7 +583,10 @@ class StoredTypesTest {
                 new DrillPlanEvent.DrillBegan(TIMESTAMP, ALPHA),
                 "cluster.DrillEnded/1",
                 new DrillPlanEvent.DrillEnded(
-                        TIMESTAMP, ALPHA, DrillPlan.Verdict.DIFFERED_FROM_FORECAST, "Not as was forecast: web"),
+                        TIMESTAMP,
+                        ALPHA,
+                        DrillPlan.Verdict.DIFFERED_FROM_FORECAST,
+                        "Not as was forecast: web"),
                 "cluster.state.DrillPlan/1",
                 new DrillPlan(
                         schedule,

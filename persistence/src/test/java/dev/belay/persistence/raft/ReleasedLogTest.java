@@ -38,8 +38,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks that this build can replay the Raft logs written by earlier releases. The resulting events
- * must match each release's {@code events.json}. {@code Format1DataTest} covers all of a
- * cluster's stored data, but needs QEMU.
+ * must match each release's {@code events.json}. {@code Format1DataTest} covers all of a cluster's
+ * stored data, but needs QEMU.
  */
 class ReleasedLogTest {
     private static final Path RELEASES_DIR = Path.of("../src/test/releases").toAbsolutePath();

@@ -49,7 +49,7 @@ public final class DrillPlanStateMachine {
             case DrillsPlanned(var at, var schedule) ->
                     new DrillPlan(schedule, at, state.lastDrills());
             // If the previous drill needs attention, start with the verdict DIFFERED_FROM_FORECAST,
-        // which keeps the server flagged until the new drill succeeds.
+            // which keeps the server flagged until the new drill succeeds.
             case DrillBegan(var at, var server) ->
                     withLastDrill(
                             state,
@@ -57,7 +57,10 @@ public final class DrillPlanStateMachine {
                                     .filter(LastDrill::needsAttention)
                                     .map(drill ->
                                             new LastDrill(
-                                                    server, at, Verdict.DIFFERED_FROM_FORECAST, drill.result()))
+                                                    server,
+                                                    at,
+                                                    Verdict.DIFFERED_FROM_FORECAST,
+                                                    drill.result()))
                                     .orElse(new LastDrill(server, at, Verdict.UNKNOWN, "")));
             case DrillEnded(var at, var server, var verdict, var result) ->
                     withLastDrill(state, new LastDrill(server, at, verdict, result));

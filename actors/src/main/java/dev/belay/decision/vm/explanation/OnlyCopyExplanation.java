@@ -33,8 +33,7 @@ public final class OnlyCopyExplanation {
                         : "Last seen on server %s, which is not responding. No other server has up-to-date disks, so the VM must wait for this one."
                                 .formatted(server);
         return "%s If the server is only cut off, the VM may still be running there. If you are certain that it is powered off, confirm it (if you are wrong, the VM may run twice): belay server confirm-off %s --yes-i-checked."
-                .formatted(
-                        situation, server);
+                .formatted(situation, server);
     }
 
     private static String pendingChange(Vm vm) {

@@ -2,13 +2,13 @@ package dev.belay.decision.vm.explanation;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.placement.UnreachablePairs;

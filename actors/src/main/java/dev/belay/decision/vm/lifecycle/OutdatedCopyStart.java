@@ -1,14 +1,14 @@
 package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DesiredState;
 import java.util.List;
-import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
-import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.decision.VmAction;
-import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.state.VmState;
 
 /** Starts a VM from an outdated copy of its disks, at an operator's request (safety rule 35). */
 final class OutdatedCopyStart {
@@ -22,7 +22,9 @@ final class OutdatedCopyStart {
                 OutdatedCopyEligibility.vmRefusal(state, builder.view())
                         .or(() ->
                                 OutdatedCopyEligibility.serverRefusal(vm, server, builder.view())
-                                        .map(reason -> "The copy on %s cannot be used: %s".formatted(server, reason)));
+                                        .map(reason ->
+                                                "The copy on %s cannot be used: %s"
+                                                        .formatted(server, reason)));
         if (refusal.isPresent()) {
             return Decision.conflict(refusal.get());
         }
@@ -42,7 +44,8 @@ final class OutdatedCopyStart {
                     new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
         }
         builder.addFailoverStep("an operator chose the outdated copy on " + server)
-                .addEvent(new VmEvent.OutdatedCopyChosen(builder.at(), server, request.firstEpoch()));
+                .addEvent(
+                        new VmEvent.OutdatedCopyChosen(builder.at(), server, request.firstEpoch()));
         return VmPlacement.placeOrStop(builder, List.of()).build();
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.decision.vm.lifecycle;
 
-import dev.belay.model.Epoch;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
 
 /** Factory methods for commonly used {@link VmAction}s. */

@@ -139,7 +139,9 @@ public final class VmPendingActions {
             case Syncing s -> {
                 var actions = new ArrayList<VmAction>();
                 actions.add(VmPairing.prepareSecondaryAction(s));
-                actions.add(VmActions.checkPrimary(s.vm(), s.primary(), s.secondary().epoch().previous()));
+                actions.add(
+                        VmActions.checkPrimary(
+                                s.vm(), s.primary(), s.secondary().epoch().previous()));
                 actions.add(VmActions.checkIncarnation(s.primary()));
                 actions.add(VmActions.checkIncarnation(s.secondary()));
                 actions.add(renewReservation(s.vm(), s.primary()));

@@ -24,7 +24,8 @@ final class VmSlowPeer {
                 || !ReplicaIds.secondary(state).equals(Optional.of(peer))) {
             return VmDecisionBuilder.ignored("not about the current pair");
         }
-        if (state.vm().diskLender().isPresent() || !ServerEligibility.canContinueWithoutPeer(view, primary)) {
+        if (state.vm().diskLender().isPresent()
+                || !ServerEligibility.canContinueWithoutPeer(view, primary)) {
             return VmDecisionBuilder.ignored("the VM cannot continue without its peer");
         }
         var source = view.server(primary.server()).orElseThrow();
@@ -39,7 +40,8 @@ final class VmSlowPeer {
         var builder = new VmDecisionBuilder(context, state);
         return switch (state) {
             case VmState.Running s -> VmMirror.dropMirrorIfSafe(builder, s, reason).build();
-            case VmState.Lockstep s -> VmSolo.goSolo(builder, s.primary(), s.secondary(), reason).build();
+            case VmState.Lockstep s ->
+                    VmSolo.goSolo(builder, s.primary(), s.secondary(), reason).build();
             case VmState.Syncing s when s.purpose() != PairPurpose.MIGRATION ->
                     VmPairing.abortSync(builder, s, reason, false).build();
             default -> VmDecisionBuilder.ignored("the pair is about to end");

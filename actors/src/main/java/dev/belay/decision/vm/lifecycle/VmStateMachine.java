@@ -319,7 +319,8 @@ public final class VmStateMachine {
         return switch (input) {
             case VmInput.FenceProved fenceProved
                     when ReplicaIds.proofCovers(fenceProved, state.lostReplica())
-                            && ReplicaIds.mayRunDespiteProof(state.vm(), state.lostReplica(), fenceProved.proof()) ->
+                            && ReplicaIds.mayRunDespiteProof(
+                                    state.vm(), state.lostReplica(), fenceProved.proof()) ->
                     VmDecisionBuilder.ignored(
                             "the lease expired, but the instance may be running without it");
             case VmInput.FenceProved fenceProved

@@ -1,14 +1,14 @@
 package dev.belay.decision.vm.placement;
 
-import java.util.Collection;
-import dev.belay.model.ServerName;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import java.util.Collection;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -48,7 +48,8 @@ public final class FutileFencing {
                         .filter(Present.class::isInstance)
                         .map(Present.class::cast)
                         .filter(vm ->
-                                !UnreachablePairs.isInUnreachablePair(server, vm, isPeerUnreachable))
+                                !UnreachablePairs.isInUnreachablePair(
+                                        server, vm, isPeerUnreachable))
                         .toList();
         return vms.stream().anyMatch(vm -> !isBeingKilled(vm) && isOn(server, OnlyCopy.replica(vm)))
                 && vms.stream().noneMatch(vm -> needsFencing(server, vm));
@@ -62,19 +63,25 @@ public final class FutileFencing {
     public static boolean needsPowerOff(ServerName server, Collection<Present> vms) {
         var onlyCopies =
                 vms.stream()
-                        .filter(vm -> OnlyCopy.replica(vm).map(ReplicaId::server).equals(Optional.of(server)))
+                        .filter(vm ->
+                                OnlyCopy.replica(vm)
+                                        .map(ReplicaId::server)
+                                        .equals(Optional.of(server)))
                         .toList();
         var pairs = vms.stream().filter(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
         if (onlyCopies.isEmpty()) {
             return pairs.findAny().isPresent();
         }
         return onlyCopies.stream().allMatch(FutileFencing::isBeingKilled)
-                || pairs.anyMatch(vm -> vm instanceof VmState.Lockstep || vm instanceof VmState.FailingOver);
+                || pairs.anyMatch(
+                        vm -> vm instanceof VmState.Lockstep || vm instanceof VmState.FailingOver);
     }
 
     /** Returns whether the user has given up the guest. A graceful stop waits for the server. */
     private static boolean isBeingKilled(Present state) {
-        return !state.vm().shouldRun() && state instanceof VmState.Stopping stopping && stopping.kill();
+        return !state.vm().shouldRun()
+                && state instanceof VmState.Stopping stopping
+                && stopping.kill();
     }
 
     private static boolean needsFencing(ServerState.Server server, Present state) {

@@ -1,16 +1,16 @@
 package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.cluster.ClusterView;
-import java.util.List;
-import java.util.Optional;
 import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.ReplicaId;
 import dev.belay.decision.vm.state.ReplicaIds;
-import dev.belay.model.ServerName;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
 
 /** Determines whether a VM may start from an outdated copy of its disks (safety rule 35). */
 public final class OutdatedCopyEligibility {
@@ -68,12 +68,17 @@ public final class OutdatedCopyEligibility {
         return view.server(server)
                 .flatMap(serverView ->
                         ServerEligibility.findRefusal(
-                                vm, vm.spec().memoryMiB(), serverView.withoutQuarantine(), List.of()))
+                                vm,
+                                vm.spec().memoryMiB(),
+                                serverView.withoutQuarantine(),
+                                List.of()))
                 .or(() -> ServerEligibility.refusalIfFailoverDisarmed(vm, view, server))
                 .map(PlacementRefusal::reason);
     }
 
-    /** Points to the command if all up-to-date copies are out of reach, but another server is up. */
+    /**
+     * Points to the command if all up-to-date copies are out of reach, but another server is up.
+     */
     public static Optional<String> advice(Present state, ClusterView view) {
         var vm = state.vm();
         boolean isStranded =

@@ -23,14 +23,20 @@ public final class PeerSlowness {
             return Optional.empty();
         }
         return peer.worstUnhealthyComponent(Kind.DISK_SPEED)
-                .filter(_ -> vm.spec().isMirrored() && source.worstUnhealthyComponent(Kind.DISK_SPEED).isEmpty())
+                .filter(_ ->
+                        vm.spec().isMirrored()
+                                && source.worstUnhealthyComponent(Kind.DISK_SPEED).isEmpty())
                 .map(disk ->
-                        "the disk holding %s on %s is slow (%s)".formatted(disk.name(), peer.name(), disk.reason()))
+                        "the disk holding %s on %s is slow (%s)"
+                                .formatted(disk.name(), peer.name(), disk.reason()))
                 .or(() ->
                         linkProblem(source, peer)
                                 .map(link ->
                                         "the link between %s and %s is slow (%s)"
-                                                .formatted(source.name(), peer.name(), link.reason())));
+                                                .formatted(
+                                                        source.name(),
+                                                        peer.name(),
+                                                        link.reason())));
     }
 
     /**

@@ -13,7 +13,8 @@ public final class OnlyCopy {
     /** Returns the replica that may be running the guest, if only its server has the disks. */
     public static Optional<ReplicaId> replica(VmState state) {
         return state instanceof VmState.Present present
-                ? ReplicaIds.current(state).filter(replica -> present.vm().hasUpToDateDisksOnlyOn(replica.server()))
+                ? ReplicaIds.current(state)
+                        .filter(replica -> present.vm().hasUpToDateDisksOnlyOn(replica.server()))
                 : Optional.empty();
     }
 }

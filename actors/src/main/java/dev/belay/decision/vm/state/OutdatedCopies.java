@@ -1,19 +1,19 @@
 package dev.belay.decision.vm.state;
 
-import java.util.HashMap;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ServerName;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.ServerName;
 
 /**
  * When each server's copy of a VM's disks fell behind. This is derived from the VM's events, and is
  * not stored.
  *
- * @param unconfirmedStart when the latest start was granted, unless it has been confirmed. The guest
- *     may have been writing since then
+ * @param unconfirmedStart when the latest start was granted, unless it has been confirmed. The
+ *     guest may have been writing since then
  */
 public record OutdatedCopies(Map<ServerName, Copy> byServer, Optional<Instant> unconfirmedStart) {
     public static final OutdatedCopies NONE = new OutdatedCopies(Map.of(), Optional.empty());

@@ -1,14 +1,14 @@
 package dev.belay.decision.vm.state;
 
-import java.util.ArrayList;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.DiskHistory.EpochRange;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.model.Epoch;
+import dev.belay.model.ServerName;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import dev.belay.decision.OrphanedDisks;
-import dev.belay.model.ServerName;
 import java.util.Set;
-import dev.belay.decision.DiskHistory.EpochRange;
 
 /**
  * Makes one outdated disk copy a VM's only copy, and disowns all others (safety rule 35).

@@ -94,12 +94,13 @@ public final class ReplicaIds {
     /**
      * Returns whether a replica may be running despite the proof. A lease expiry is not enough
      * while another replica of the VM is terminating, because lockstep peers can keep each other
-     * running without a lease (safety rule 14). Nor is it enough for a replica on the only
-     * disk copy, which needs no lease (safety rule 34).
+     * running without a lease (safety rule 14). Nor is it enough for a replica on the only disk
+     * copy, which needs no lease (safety rule 34).
      */
     public static boolean mayRunDespiteProof(Vm vm, ReplicaId replica, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE
-                && (!vm.terminatingReplicas().isEmpty() || vm.hasUpToDateDisksOnlyOn(replica.server()));
+                && (!vm.terminatingReplicas().isEmpty()
+                        || vm.hasUpToDateDisksOnlyOn(replica.server()));
     }
 
     public static boolean reportsServerLoss(VmInput input, ReplicaId replicaId) {

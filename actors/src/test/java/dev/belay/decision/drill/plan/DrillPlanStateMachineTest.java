@@ -71,7 +71,8 @@ class DrillPlanStateMachineTest {
 
     @Test
     void schedulesMonthlyDrillForEachServerOnSeparateDays() {
-        assertThat(simulateDays(inBerlin("2026-10-01T00:00"), 40, Verdict.MATCHED_FORECAST)).isEmpty();
+        assertThat(simulateDays(inBerlin("2026-10-01T00:00"), 40, Verdict.MATCHED_FORECAST))
+                .isEmpty();
         createPlanAt("2026-10-10T12:00");
 
         assertThat(simulateDays(inBerlin("2026-10-10T12:00"), 60, Verdict.MATCHED_FORECAST))

@@ -28,9 +28,9 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
-import dev.belay.model.DesiredState;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,7 +56,8 @@ class OnlyCopyTest {
     }
 
     private static VmInput proof(FencingProof.Kind kind) {
-        return new VmInput.FenceProved(ALPHA, INCARNATION_2, new FencingProof(kind, "", Samples.NOW));
+        return new VmInput.FenceProved(
+                ALPHA, INCARNATION_2, new FencingProof(kind, "", Samples.NOW));
     }
 
     @ParameterizedTest
@@ -69,7 +70,8 @@ class OnlyCopyTest {
                         new VmInput.Stop(true),
                         new VmInput.Delete(true),
                         new VmInput.Revert(MIRROR_SPEC, MIRROR_SPEC),
-                        new VmInput.ChangeSpec(MIRROR_SPEC.withDisks(List.of()), Optional.empty()))) {
+                        new VmInput.ChangeSpec(
+                                MIRROR_SPEC.withDisks(List.of()), Optional.empty()))) {
             for (var initial : List.of(RUNNING, after(RUNNING, leaseExpiry))) {
                 var state = after(after(initial, request), leaseExpiry);
                 assertThat(state).as("%s", request).isInstanceOf(FailingOver.class);
@@ -82,10 +84,15 @@ class OnlyCopyTest {
 
     @Test
     void exemptsVmUntilItsSyncIsComplete() {
-        var exemption = new VmAction.CheckRunningAsOnlyCopy(ALPHA_REPLICA, MIRROR_SPEC.level(), EPOCH_7);
+        var exemption =
+                new VmAction.CheckRunningAsOnlyCopy(ALPHA_REPLICA, MIRROR_SPEC.level(), EPOCH_7);
         var syncing =
                 new VmState.Syncing(
-                        VM.withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 0);
+                        VM.withGrantedEpoch(EPOCH_8),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA,
+                        SyncStage.MIRROR,
+                        0);
         assertThat(VmPendingActions.pendingActions(RUNNING)).contains(exemption);
         assertThat(VmPendingActions.pendingActions(syncing)).contains(exemption);
     }
@@ -103,7 +110,8 @@ class OnlyCopyTest {
         var reservation = new ServerState.Reservation(EPOCH_7, 0);
         var alpha =
                 new ServerState.Live(
-                        new ServerState.Server(ALPHA, INCARNATION_2, "boot", 8192, Optional.empty()),
+                        new ServerState.Server(
+                                ALPHA, INCARNATION_2, "boot", 8192, Optional.empty()),
                         Map.of(WEB, reservation, new VmName("db"), reservation),
                         FailureHistory.NONE,
                         Optional.empty());

@@ -770,11 +770,15 @@ class VmLockstepTest {
         void sendsCurrentProtectionLevelToServer() {
             var running = new Running(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA);
             assertThat(VmPendingActions.pendingActions(running))
-                    .contains(new VmAction.CheckRunningAsOnlyCopy(ALPHA_REPLICA, ProtectionLevel.SYSTEM, EPOCH_8));
+                    .contains(
+                            new VmAction.CheckRunningAsOnlyCopy(
+                                    ALPHA_REPLICA, ProtectionLevel.SYSTEM, EPOCH_8));
             var lowered =
                     stateAfter(running, new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(VmPendingActions.pendingActions(lowered))
-                    .contains(new VmAction.CheckRunningAsOnlyCopy(ALPHA_REPLICA, ProtectionLevel.RESTART, EPOCH_8));
+                    .contains(
+                            new VmAction.CheckRunningAsOnlyCopy(
+                                    ALPHA_REPLICA, ProtectionLevel.RESTART, EPOCH_8));
         }
 
         @Test

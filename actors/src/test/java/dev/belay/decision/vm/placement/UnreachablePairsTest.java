@@ -124,8 +124,8 @@ class UnreachablePairsTest {
     }
 
     /**
-     * {@code AGENT} means that a fence agent cut the power, and {@code VMS_TERMINATED} that the server
-     * killed all its VMs.
+     * {@code AGENT} means that a fence agent cut the power, and {@code VMS_TERMINATED} that the
+     * server killed all its VMs.
      */
     @ParameterizedTest
     @EnumSource(

@@ -36,9 +36,7 @@ public final class ReplyCodec {
      */
     private static final int VERSIONED_STATUS = 15;
 
-    /**
-     * A verdict's wire code is its index in this list.
-     */
+    /** A verdict's wire code is its index in this list. */
     private static final List<Verdict> LEASE_VERDICTS =
             List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.SUSPECTED);
 

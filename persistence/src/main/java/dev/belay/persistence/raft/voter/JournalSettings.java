@@ -1,11 +1,11 @@
 package dev.belay.persistence.raft.voter;
 
-import java.util.Optional;
-import java.util.UUID;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
 
 /**
  * This node's settings for the Raft journal.

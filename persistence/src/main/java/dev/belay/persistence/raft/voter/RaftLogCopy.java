@@ -1,34 +1,34 @@
 package dev.belay.persistence.raft.voter;
 
-import dev.belay.persistence.raft.codec.CommandCodec;
-import java.util.Comparator;
 import dev.belay.os.Directories;
 import dev.belay.os.DurableFile;
-import org.apache.ratis.server.storage.FileInfo;
-import java.nio.file.Files;
-import java.io.IOException;
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.CommandCodec;
+import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.store.JournalLogic;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.JournalStore;
-import java.util.List;
-import org.apache.ratis.util.MD5FileUtil;
-import java.util.Objects;
-import java.util.Optional;
-import java.nio.file.Path;
-import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.store.ReplyCodec;
-import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
-import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
-import org.apache.ratis.util.SizeInBytes;
 import dev.belay.persistence.raft.store.SnapshotFile;
 import dev.belay.persistence.raft.store.StoreDirectory;
-import org.apache.ratis.server.protocol.TermIndex;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
-import dev.belay.persistence.raft.codec.Command;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.segmented.LogSegment;
 import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
+import org.apache.ratis.util.MD5FileUtil;
+import org.apache.ratis.util.SizeInBytes;
 
 /**
  * A working copy of a stopped voter's state, which can be extended and saved as the start of a new
@@ -68,23 +68,37 @@ public final class RaftLogCopy implements AutoCloseable {
         var source = new VoterDirectory(settings);
         var workDirectory = settings.directory().resolve("recovery.tmp");
         Directories.delete(workDirectory);
-        var copy = new RaftLogCopy(workDirectory, new StoreDirectory(workDirectory).open(latestSnapshot(source)));
+        var copy =
+                new RaftLogCopy(
+                        workDirectory,
+                        new StoreDirectory(workDirectory).open(latestSnapshot(source)));
         try {
             copy.replay(source.logDirectory());
             return copy;
         } catch (IOException | RuntimeException e) {
             copy.close();
-            throw new IOException("Cannot read the cluster log in %s: %s".formatted(settings.directory(), e.getMessage()), e);
+            throw new IOException(
+                    "Cannot read the cluster log in %s: %s"
+                            .formatted(settings.directory(), e.getMessage()),
+                    e);
         }
     }
 
-    private static Optional<SingleFileSnapshotInfo> latestSnapshot(VoterDirectory source) throws IOException {
+    private static Optional<SingleFileSnapshotInfo> latestSnapshot(VoterDirectory source)
+            throws IOException {
         if (!Files.exists(source.snapshotDirectory())) {
             return Optional.empty();
         }
         try (var files = Files.list(source.snapshotDirectory())) {
-            return files.filter(file -> SimpleStateMachineStorage.SNAPSHOT_REGEX.matcher(file.toFile().getName()).matches())
-                    .map(file -> new SingleFileSnapshotInfo(new FileInfo(file, null), SimpleStateMachineStorage.getTermIndexFromSnapshotFile(file.toFile())))
+            return files.filter(file ->
+                            SimpleStateMachineStorage.SNAPSHOT_REGEX
+                                    .matcher(file.toFile().getName())
+                                    .matches())
+                    .map(file ->
+                            new SingleFileSnapshotInfo(
+                                    new FileInfo(file, null),
+                                    SimpleStateMachineStorage.getTermIndexFromSnapshotFile(
+                                            file.toFile())))
                     .max(Comparator.comparingLong(SingleFileSnapshotInfo::getIndex));
         }
     }
@@ -95,9 +109,19 @@ public final class RaftLogCopy implements AutoCloseable {
             readVoters(LogEntryProto.parseFrom(Files.readAllBytes(configurationFile)));
         }
         try (var files = Files.list(logDirectory)) {
-            var segments = files.map(LogSegmentPath::matchLogSegment).filter(Objects::nonNull).sorted(Comparator.comparing(LogSegmentPath::getStartEnd)).toList();
+            var segments =
+                    files.map(LogSegmentPath::matchLogSegment)
+                            .filter(Objects::nonNull)
+                            .sorted(Comparator.comparing(LogSegmentPath::getStartEnd))
+                            .toList();
             for (var segment : segments) {
-                LogSegment.readSegmentFile(segment.getPath().toFile(), segment.getStartEnd(), SizeInBytes.valueOf(2L * RatisConfig.MAX_COMMAND_BYTES), CorruptionPolicy.EXCEPTION, null, this::replayEntry);
+                LogSegment.readSegmentFile(
+                        segment.getPath().toFile(),
+                        segment.getStartEnd(),
+                        SizeInBytes.valueOf(2L * RatisConfig.MAX_COMMAND_BYTES),
+                        CorruptionPolicy.EXCEPTION,
+                        null,
+                        this::replayEntry);
             }
         }
     }
@@ -111,7 +135,8 @@ public final class RaftLogCopy implements AutoCloseable {
         }
         last = TermIndex.valueOf(entry);
         if (entry.hasStateMachineLogEntry()) {
-            logic.apply(entry.getIndex(), entry.getStateMachineLogEntry().getLogData().toByteArray());
+            logic.apply(
+                    entry.getIndex(), entry.getStateMachineLogEntry().getLogData().toByteArray());
         } else if (entry.hasConfigurationEntry()) {
             readVoters(entry);
         }
@@ -150,13 +175,20 @@ public final class RaftLogCopy implements AutoCloseable {
      */
     public void saveAs(JournalSettings settings) throws IOException {
         var target = new VoterDirectory(settings);
-        var snapshot = Files.createDirectories(target.snapshotDirectory()).resolve(SimpleStateMachineStorage.getSnapshotFileName(last.getTerm(), last.getIndex()));
+        var snapshot =
+                Files.createDirectories(target.snapshotDirectory())
+                        .resolve(
+                                SimpleStateMachineStorage.getSnapshotFileName(
+                                        last.getTerm(), last.getIndex()));
         store.setLastApplied(last);
         try (var view = store.openView()) {
             SnapshotFile.write(view, snapshot);
         }
-        MD5FileUtil.saveMD5File(snapshot.toFile(), MD5FileUtil.computeMd5ForFile(snapshot.toFile()));
-        DurableFile.write(target.logDirectory().resolve("raft-meta"), "term=" + last.getTerm() + "\nvotedFor=\n");
+        MD5FileUtil.saveMD5File(
+                snapshot.toFile(), MD5FileUtil.computeMd5ForFile(snapshot.toFile()));
+        DurableFile.write(
+                target.logDirectory().resolve("raft-meta"),
+                "term=" + last.getTerm() + "\nvotedFor=\n");
         RaftFileSync.syncRecursively(settings.directory());
         DurableFile.force(settings.directory().resolve(".."));
     }

@@ -1,6 +1,5 @@
 package dev.belay.persistence.raft.voter;
 
-import org.apache.ratis.server.RaftServer;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.time.Duration;
@@ -15,6 +14,7 @@ import org.apache.ratis.metrics.MetricRegistries;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
@@ -22,9 +22,9 @@ import org.apache.ratis.util.TimeDuration;
 /** Translates {@link JournalSettings} into Apache Ratis configuration. */
 public final class RatisConfig {
     /**
-     * The Raft group ID of every cluster that was never recovered. Increment it whenever the meaning of a
-     * command changes, so that incompatible voters never share a group. {@link VoterDirectory} then
-     * migrates the existing log to the new ID.
+     * The Raft group ID of every cluster that was never recovered. Increment it whenever the
+     * meaning of a command changes, so that incompatible voters never share a group. {@link
+     * VoterDirectory} then migrates the existing log to the new ID.
      */
     public static final RaftGroupId DEFAULT_GROUP_ID =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000002"));
@@ -63,7 +63,8 @@ public final class RatisConfig {
     }
 
     static RaftGroup group(JournalSettings settings) {
-        return RaftGroup.valueOf(groupId(settings), peers(VoterConfiguration.of(settings.voters())));
+        return RaftGroup.valueOf(
+                groupId(settings), peers(VoterConfiguration.of(settings.voters())));
     }
 
     static List<RaftPeer> peers(VoterConfiguration configuration) {

@@ -136,7 +136,8 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     private boolean isInConfiguration(RaftServer newServer) throws IOException {
-        return VoterConfiguration.of(newServer.getDivision(RatisConfig.groupId(settings)).getRaftConf())
+        return VoterConfiguration.of(
+                        newServer.getDivision(RatisConfig.groupId(settings)).getRaftConf())
                 .allVoterIds()
                 .contains(settings.node());
     }
@@ -321,7 +322,8 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     public VoterConfiguration configuration() throws IOException {
-        return VoterConfiguration.of(server().getDivision(RatisConfig.groupId(settings)).getRaftConf());
+        return VoterConfiguration.of(
+                server().getDivision(RatisConfig.groupId(settings)).getRaftConf());
     }
 
     public List<String> voterIds() throws IOException {

@@ -1,6 +1,5 @@
 package dev.belay.persistence.raft.voter;
 
-import org.apache.ratis.protocol.RaftGroup;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationHandler;
@@ -21,6 +20,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
@@ -70,7 +70,9 @@ final class VoterRpc implements RpcType {
     @Override
     public ServerFactory newFactory(Parameters parameters) {
         return new Factory(
-                new GrpcFactory(parameters), parameters.getNonNull(PERMIT_KEY, VotingPermit.class), parameters.getNonNull(GROUP_KEY, RaftGroup.class));
+                new GrpcFactory(parameters),
+                parameters.getNonNull(PERMIT_KEY, VotingPermit.class),
+                parameters.getNonNull(GROUP_KEY, RaftGroup.class));
     }
 
     private final class Factory implements ServerFactory {
@@ -171,7 +173,9 @@ final class VoterRpc implements RpcType {
             @Override
             public long flushedIndex() {
                 try {
-                    return server.getDivision(RatisConfig.groupId(server)).getRaftLog().getFlushIndex();
+                    return server.getDivision(RatisConfig.groupId(server))
+                            .getRaftLog()
+                            .getFlushIndex();
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }

@@ -316,7 +316,8 @@ class AcknowledgedEntriesTest {
                 .setRequestorId(ByteString.copyFromUtf8(sender))
                 .setReplyId(ByteString.copyFromUtf8("c"))
                 .setRaftGroupId(
-                        RaftGroupIdProto.newBuilder().setId(RatisConfig.DEFAULT_GROUP_ID.toByteString()))
+                        RaftGroupIdProto.newBuilder()
+                                .setId(RatisConfig.DEFAULT_GROUP_ID.toByteString()))
                 .build();
     }
 }

@@ -1,12 +1,12 @@
 package dev.belay.persistence.raft.voter;
 
-import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.persistence.raft.store.StoreDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Optional;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordingFile;
@@ -17,7 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 class DurableMarkersTest {
     @Test
     void syncsMarkersAndTheirDirectories(@TempDir Path directory) throws IOException {
-        var voter = new VoterDirectory(JournalSettings.of("alpha", Map.of("alpha", "127.0.0.1:1"), directory));
+        var voter =
+                new VoterDirectory(
+                        JournalSettings.of("alpha", Map.of("alpha", "127.0.0.1:1"), directory));
         var store = voter.storeDirectory();
         var events = directory.resolve("events.jfr");
         try (var recording = new Recording()) {
