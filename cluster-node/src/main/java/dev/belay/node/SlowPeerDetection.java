@@ -23,7 +23,7 @@ final class SlowPeerDetection {
     /** Older nodes cannot read the reports. */
     private static final int MIN_CLUSTER_VERSION = 4;
 
-    /** Keeps a restart of the node process from skipping the wait for a recovery. */
+    /** The first polls report only problems, so that a node restart cannot clear one early. */
     private static final int POLLS_BEFORE_TRUST = 30;
 
     private final NodeDirectory nodes;
@@ -61,15 +61,14 @@ final class SlowPeerDetection {
     }
 
     /**
-     * Returns false for a delay that the local disk may have caused. The cluster log cannot decide
-     * that: if both disks slow down together, one of them is reported first.
+     * Returns false for a delay that the local disk may have caused. This is checked locally: if this disk and the peer's slow down together, the cluster log may at first show only the peer's as slow.
      */
     boolean shouldForward(VmInput input) {
         return !(input instanceof VmInput.GuestDelayed)
                 || (isEnabled.getAsBoolean() && disk.isFast());
     }
 
-    /** Returns this server's components in the cluster log, which has only the slow speeds. */
+    /** Returns this server's components in the cluster log, which lists a speed only if it is slow. */
     private List<Component> recorded(Predicate<Component.Kind> kinds) {
         return view.get().server(nodes.self()).stream()
                 .flatMap(server -> server.components().stream())

@@ -101,7 +101,7 @@ public final class SetAddressCommand implements Callable<Integer> {
         return addresses;
     }
 
-    /** A voter that responded for two nodes could be counted twice. */
+    /** If two nodes shared an address, the voter at that address could be counted twice. */
     private static void requireDistinctAddresses(SavedMembers members) {
         var owners = new HashMap<String, ServerName>();
         for (var node : members.nodes()) {

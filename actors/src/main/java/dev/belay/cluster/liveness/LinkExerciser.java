@@ -46,7 +46,7 @@ public final class LinkExerciser {
                 socket.getInputStream().skipNBytes(PACKET.length);
             }
         } catch (IOException _) {
-            // Without traffic, the link is not found healthy, and the caller tries again.
+            // Without traffic, the link stays recorded as slow, so the caller tries again.
         } finally {
             activeAddresses.remove(address);
         }

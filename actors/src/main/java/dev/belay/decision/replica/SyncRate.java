@@ -39,7 +39,7 @@ public record SyncRate(long limit, long peak, long slowLinkBandwidth, int delaye
             // Under a limit, a peak that was measured too low would never be corrected.
             return new SyncRate(UNLIMITED, peak, 0, 0);
         }
-        // A sync that stays far below its minimum shows that the link or a disk has become slower.
+        // If throughput is far below the lowest allowed limit, the link or a disk has slowed down.
         boolean isPeakOutdated = throughput < peak / maxSlowdown / 2;
         long newPeak =
                 Math.max(Math.max(slowLinkBandwidth, throughput), isPeakOutdated ? peak / 4 : peak);

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Times a durable write in place, as the cluster log makes them. This class is not thread-safe. */
+/** Times a durable in-place write, like those of the cluster log. This class is not thread-safe. */
 final class FsyncProbe {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final int BLOCK_BYTES = 4096;

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Checks this node against the {@link SpeedRequirements}. Voters measure the cluster log's disk,
- * and servers their links to the other nodes.
+ * and servers measure their links to the other nodes.
  */
 public final class SpeedMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(SpeedMonitor.class);

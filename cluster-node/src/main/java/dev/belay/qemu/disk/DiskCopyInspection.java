@@ -41,7 +41,7 @@ public final class DiskCopyInspection {
         if (existing.isEmpty() || DiskCopyMarkers.isUnused(marker)) {
             return DiskCopyStatus.MISSING;
         }
-        // A start merges the overlays.
+        // Disks with unmerged overlays count as complete, because starting the VM merges them.
         var complete =
                 marker.filter(current -> current.kind() == Marker.Kind.UNMERGED_OVERLAY).isPresent()
                         ? existing

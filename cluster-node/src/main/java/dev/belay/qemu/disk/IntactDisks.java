@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /**
  * The list of the disks that still have their old contents although a sync has been prepared. It
- * keeps an outdated copy usable while the primary is unreachable, queued or comparing (safety rule
+ * keeps an outdated copy usable while the primary is unreachable, waiting to sync or comparing checksums (safety rule
  * 35).
  *
  * <p>The file holds the sync's epoch and the disk names, one per line, and ends at the first zero

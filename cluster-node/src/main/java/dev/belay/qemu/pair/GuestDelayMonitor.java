@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 
 /**
  * Reports that mirrored writes or checkpoints repeatedly delay a primary's guest. The guest may
- * just be busy, so this alone never ends the pair (safety rule 37).
+ * just be busy, so a report alone never ends the pair (safety rule 37).
  */
 final class GuestDelayMonitor {
     private static final Duration INTERVAL = Duration.ofSeconds(1);

@@ -34,7 +34,7 @@ public final class SyncThrottle implements AutoCloseable {
     private static final Duration MAX_QUEUING_DELAY = Duration.ofMillis(25);
     private static final Duration PROBE_TIMEOUT = Duration.ofMillis(200);
 
-    /** Differs from the 100 ms in which QEMU sends its bursts, so that probes see every phase. */
+    /** Differs from the 100 ms period of QEMU's bursts, so that probes see every phase. */
     private static final long PROBE_INTERVAL_MILLIS = 70;
 
     private static final int MAX_THROTTLED_PASSES = 8;
@@ -160,7 +160,7 @@ public final class SyncThrottle implements AutoCloseable {
         return bandwidth.filter(measured -> measured < SpeedRequirements.MIN_BANDWIDTH).isPresent();
     }
 
-    /** On a slow link, each sync's peak is the whole bandwidth, so the syncs share the minimum. */
+    /** On a slow link, each sync's peak is the whole bandwidth, so the lowest allowed limit is divided among the syncs. */
     private int maxSlowdown() {
         return (isUrgent ? MAX_URGENT_SLOWDOWN : MAX_SLOWDOWN)
                 * (isSlowLink() ? activeSyncs.get() : 1);

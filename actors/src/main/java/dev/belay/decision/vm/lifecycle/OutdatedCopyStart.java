@@ -28,7 +28,7 @@ final class OutdatedCopyStart {
         if (refusal.isPresent()) {
             return Decision.conflict(refusal.get());
         }
-        // Each sync has a new epoch, so an unchanged epoch means that the copy is still complete.
+        // Each sync has a new epoch, so an unchanged epoch means no sync since the copy's check.
         if (!vm.epoch().equals(request.baseEpoch())
                 || !vm.spec().equals(request.baseSpec())
                 || !vm.diskHistory().ownsDisksOfEpoch(request.firstEpoch())) {

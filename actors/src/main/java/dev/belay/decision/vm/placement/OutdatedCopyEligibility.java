@@ -62,7 +62,7 @@ public final class OutdatedCopyEligibility {
             return Optional.of("the server is not responding");
         }
         if (vm.terminatingReplicas().stream().anyMatch(id -> id.server().equals(server))) {
-            // It may be a sync target that is still being written to.
+            // That replica may be a sync target that is still being written to.
             return Optional.of("the VM's previous instance there is still stopping");
         }
         return view.server(server)
@@ -77,7 +77,7 @@ public final class OutdatedCopyEligibility {
     }
 
     /**
-     * Points to the command if all up-to-date copies are out of reach, but another server is up.
+     * Suggests {@code --from-outdated-copy} if all up-to-date copies are unreachable, but another server is up.
      */
     public static Optional<String> advice(Present state, ClusterView view) {
         var vm = state.vm();

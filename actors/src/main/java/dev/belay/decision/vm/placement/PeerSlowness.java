@@ -41,7 +41,7 @@ public final class PeerSlowness {
 
     /**
      * Returns what is wrong with the link. Loss may affect only one direction. Delay counts only if
-     * both servers report it, because each knows only whether its own traffic is the cause.
+     * both servers report it, because each can rule out only its own traffic as the cause.
      */
     public static Optional<Component> linkProblem(ServerView first, ServerView second) {
         return report(first, Kind.LINK_LOSS, second)

@@ -14,7 +14,7 @@ import java.util.Set;
  * Makes one outdated disk copy a VM's only copy, and disowns all others (safety rule 35).
  *
  * <p>A copy belongs to the VM that owns the epoch in which the copy was created. Each epoch is
- * granted to one server, so the VM keeps that one epoch and gives up the rest. The other servers
+ * granted to one server, so the VM disowns the other copies by keeping only the chosen copy's epoch. The other servers
  * then set their files aside before a sync, as they do with those of a deleted VM.
  */
 final class OutdatedCopyChoice {
@@ -26,7 +26,7 @@ final class OutdatedCopyChoice {
         var history =
                 new DiskHistory(
                         vm.epoch(), true, List.of(kept), List.of(), List.of(), Optional.empty());
-        // Skip an epoch, because orphaned disks are identified by their last one.
+        // Skip an epoch, because orphaned disks are identified by their last epoch.
         var epoch = vm.epoch().next();
         var orphans = new ArrayList<OrphanedDisks>();
         for (var disks : DiskChange.orphanedDisksAfterDeletion(vm)) {
