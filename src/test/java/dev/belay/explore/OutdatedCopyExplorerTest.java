@@ -46,7 +46,7 @@ class OutdatedCopyExplorerTest {
         assertThat(log).contains("rejected");
     }
 
-    /** The first confirmation only waits out the lease, which this guest does not need. */
+    /** The first confirm-off proves only that the lease expired, but this guest needs no lease. */
     @Test
     void refusesAfterLeaseExpiryAlone() {
         var log =

@@ -132,7 +132,7 @@ class RecoveryExplorerTest {
         var scheduler = scheduler(world);
         scheduler.takeStep(Verb.POWER_OFF, survivor);
         scheduler.takeStep(Verb.CRASH, 0);
-        // The new identity keeps out everything that the old cluster has sent.
+        // The recovered cluster has a new identity, so it rejects the old cluster's messages.
         world.messagesInFlight.clear();
         world.fenceAgentCalls.clear();
         world.entities.clear();

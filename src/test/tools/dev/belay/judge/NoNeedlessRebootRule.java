@@ -32,7 +32,7 @@ final class NoNeedlessRebootRule implements HistoryRule {
     @Override
     public List<Violation> check(ChaosHistory history) {
         if (history.includesPreviousRelease()) {
-            // That release kills VMs with shared disks whenever a lease expires.
+            // The previous release kills VMs with shared disks whenever a lease expires.
             return List.of();
         }
         return history.vms().stream()

@@ -34,7 +34,7 @@ import org.apache.ratis.util.SizeInBytes;
  * A working copy of a stopped voter's state, which can be extended and saved as the start of a new
  * Raft group. The voter's own files are only read.
  *
- * <p>The copy includes the entries that the voter did not know to be committed, because the leader
+ * <p>The copy includes the entries that the voter had not yet marked as committed, because the leader
  * may have committed them and acted on them.
  */
 public final class RaftLogCopy implements AutoCloseable {
