@@ -99,7 +99,8 @@ public record UnattendedReplicas(Path runDir) {
                 Await.until(QMP_TIMEOUT, 200, () -> !isRunning(qmp));
             }
         } catch (CompletionException _) {
-            // QEMU has exited, or its watchdog has paused it. Only a lease may resume it.
+            // QEMU has exited, or its watchdog has paused it. It must not be resumed without a
+            // lease, so the guest cannot shut down cleanly.
         }
     }
 

@@ -118,8 +118,7 @@ record LabFaults(LabHandle lab) {
     }
 
     /**
-     * Undoes {@link #pauseJvm}, and returns whether it was in effect. Guests that their watchdogs
-     * have paused in the meantime stay paused.
+     * Undoes {@link #pauseJvm}, and returns whether it was in effect. A guest stays paused if its watchdog paused it in the meantime.
      */
     boolean resumeHungJvm(String node) {
         var hungJvm = lab.hungJvmPid(node);

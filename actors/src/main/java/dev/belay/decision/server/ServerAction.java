@@ -22,9 +22,7 @@ public sealed interface ServerAction {
      * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
      * then rejoin with the next incarnation.
      *
-     * @param fenced whether {@code upTo} was fenced. If false, a node that is currently admitted as
-     *     {@code upTo} may ignore this action, because the action then predates the node's join
-     *     request
+     * @param fenced whether that incarnation was fenced. If it was not, and the server still holds it, this action is stale and the server may ignore it
      */
     record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced)
             implements ServerAction {}

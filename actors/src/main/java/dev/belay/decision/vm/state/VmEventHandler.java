@@ -343,7 +343,7 @@ public final class VmEventHandler {
             case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
                     new Running(vm.withDisksBorrowedFrom(mirror), primary);
             // A failover need not wait for the mirror to terminate. Unlike a lockstep peer, a
-            // mirror cannot keep the VM running on the lost server.
+            // mirror cannot extend the watchdog deadline of the lost primary (safety rule 14).
             case VmEvent.MirrorEnded(_, _, var mirror, _) ->
                     withVm(
                             state,
