@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Slows a lab node's cluster link by inserting a {@link FrameRelay} in front of the switch.
+ * Slows a lab node's cluster link by inserting a {@link LinkRelay} in front of the switch.
  *
  * <pre>
  *   cl0 ==== c-NODE   relay   q-NODE ==== r-NODE in "cluster"
@@ -57,12 +57,12 @@ record SlowLink(LabHandle lab, String node) {
                         "--enable-native-access=ALL-UNNAMED",
                         "-cp",
                         System.getProperty("java.class.path"),
-                        FrameRelay.class.getName(),
+                        LinkRelay.class.getName(),
                         interfaceIndex(nodePort),
                         interfaceIndex(relayPeer),
                         Long.toString(delay.toMillis()),
                         Integer.toString(megabitsPerSecond)));
-        if (!Await.until(START_TIMEOUT, 20, () -> readLog().contains(FrameRelay.READY_MESSAGE))) {
+        if (!Await.until(START_TIMEOUT, 20, () -> readLog().contains(LinkRelay.READY_MESSAGE))) {
             throw new LabException("cannot slow the link on %s: %s".formatted(node, readLog()));
         }
         runIp(

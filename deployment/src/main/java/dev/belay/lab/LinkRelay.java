@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
  * <p>The kernel's queueing disciplines cannot replace it: not every kernel has netem, and a queue
  * on a veth device stays short, because the sending socket waits for its own queued packets.
  */
-final class FrameRelay {
+final class LinkRelay {
     static final String READY_MESSAGE = "relaying";
 
     private static final long MAX_QUEUE_NANOS = Duration.ofMillis(400).toNanos();
@@ -36,7 +36,7 @@ final class FrameRelay {
     private final long megabitsPerSecond;
     private long queueEmptyAtNanos = System.nanoTime();
 
-    private FrameRelay(long delayNanos, long megabitsPerSecond) {
+    private LinkRelay(long delayNanos, long megabitsPerSecond) {
         this.delayNanos = delayNanos;
         this.megabitsPerSecond = megabitsPerSecond;
     }
@@ -47,8 +47,8 @@ final class FrameRelay {
         var second = open(Integer.parseInt(args[1]));
         var delayNanos = TimeUnit.MILLISECONDS.toNanos(Long.parseLong(args[2]));
         var rate = Long.parseLong(args[3]);
-        Thread.ofPlatform().start(() -> new FrameRelay(delayNanos, rate).copy(first, second));
-        Thread.ofPlatform().start(() -> new FrameRelay(delayNanos, rate).copy(second, first));
+        Thread.ofPlatform().start(() -> new LinkRelay(delayNanos, rate).copy(first, second));
+        Thread.ofPlatform().start(() -> new LinkRelay(delayNanos, rate).copy(second, first));
         System.out.println(READY_MESSAGE);
     }
 
