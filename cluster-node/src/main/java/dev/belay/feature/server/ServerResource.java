@@ -138,14 +138,7 @@ record ServerResource(
 
     private boolean awaitFenced(String name) {
         var nodes = new NodeLookup(api.reader());
-        return HandlerGroup.await(
-                CompletableFuture.supplyAsync(
-                        () ->
-                                Await.until(
-                                        FENCING_TIMEOUT,
-                                        100,
-                                        () -> nodes.server(name).state().equals("fenced")),
-                        Thread::startVirtualThread));
+        return HandlerGroup.pollUntil(FENCING_TIMEOUT, () -> nodes.server(name).state().equals("fenced"));
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {
