@@ -10,15 +10,6 @@ import java.util.function.LongConsumer;
 public record ByteProgress(long doneBytes, long totalBytes) {
     private static final List<String> UNITS = List.of("KiB", "MiB", "GiB", "TiB");
 
-    /**
-     * Returns a listener that adds up block lengths and reports the running total after each block.
-     */
-    public static LongConsumer accumulator(long totalBytes, Consumer<ByteProgress> onProgress) {
-        var bytesRead = new AtomicLong();
-        return blockLength ->
-                onProgress.accept(new ByteProgress(bytesRead.addAndGet(blockLength), totalBytes));
-    }
-
     public int percent() {
         return totalBytes <= 0 ? 0 : Math.clamp(100 * doneBytes / totalBytes, 0, 100);
     }

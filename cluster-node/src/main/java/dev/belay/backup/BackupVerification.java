@@ -1,5 +1,6 @@
 package dev.belay.backup;
 
+import dev.belay.job.ByteCounter;
 import dev.belay.model.ByteProgress;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -66,7 +67,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 checksumsByFile.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
             }
             var bytesReadListener =
-                    ByteProgress.accumulator(
+                    new ByteCounter(
                             checksumsByFile.values().stream().mapToLong(Checksum::bytes).sum(),
                             progress);
             checksumsByFile.forEach((file, checksum) ->
@@ -165,7 +166,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                                 Stream.ofNullable(checksums(chainMember).get(imageName)))
                         .mapToLong(Checksum::bytes)
                         .sum();
-        var bytesReadListener = ByteProgress.accumulator(totalBytes, progress);
+        var bytesReadListener = new ByteCounter(totalBytes, progress);
         return findMismatch(backup, imageName, bytesReadListener)
                 .or(() ->
                         BackupChain.ancestors(backup).stream()

@@ -1,5 +1,6 @@
 package dev.belay.backup;
 
+import dev.belay.job.ByteCounter;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.input.Mappers;
@@ -230,7 +231,7 @@ public final class BackupWriter {
                         .map(unfinishedBackup.path()::resolve)
                         .toList();
         var progressListener =
-                ByteProgress.accumulator(
+                new ByteCounter(
                         files.stream().mapToLong(file -> file.toFile().length()).sum(), progress);
         var checksums = new HashMap<String, Checksum>();
         for (var file : files) {

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.job.ByteCounter;
 import dev.belay.backup.Checksum;
 import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;
@@ -62,7 +63,7 @@ record WrittenImage(long bytes, String sha256) {
     static WrittenImage flushAndChecksum(Path file, Consumer<ByteProgress> progress)
             throws IOException {
         DurableFile.force(file);
-        var checksum = Checksum.of(file, ByteProgress.accumulator(Files.size(file), progress));
+        var checksum = Checksum.of(file, new ByteCounter(Files.size(file), progress));
         return new WrittenImage(checksum.bytes(), checksum.sha256());
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.cli.image;
 
+import dev.belay.job.ByteCounter;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiPaths;
@@ -119,7 +120,7 @@ public final class ImageCommand extends ApiCommand {
         }
         var reportedPercent = new AtomicInteger();
         var onBytesSent =
-                ByteProgress.accumulator(
+                new ByteCounter(
                         length,
                         progress -> {
                             if (progress.percent()

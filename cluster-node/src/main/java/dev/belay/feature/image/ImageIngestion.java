@@ -1,5 +1,6 @@
 package dev.belay.feature.image;
 
+import dev.belay.job.ByteCounter;
 import dev.belay.backup.Checksum;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
@@ -78,7 +79,7 @@ record ImageIngestion(
                                         "it is missing or not a regular file. Check the path on the server");
                             }
                             var progressListener =
-                                    ByteProgress.accumulator(
+                                    new ByteCounter(
                                             Files.size(file),
                                             readProgress ->
                                                     progress.reportBytes(
