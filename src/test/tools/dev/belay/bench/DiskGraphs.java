@@ -108,7 +108,7 @@ final class DiskGraphs implements AutoCloseable {
     /** Postpones the deadline at which Belay's watchdog processes would stop the daemons. */
     void renewLease() {
         hypervisor
-                .asHypervisor()
+                .interfaces()
                 .replicas()
                 .extendDeadline(INCARNATION, BootClock.nanos() + LockstepTestbed.TIMEOUT.toNanos());
     }
@@ -121,7 +121,7 @@ final class DiskGraphs implements AutoCloseable {
         renewLease();
         Await.result(
                 hypervisor
-                        .asHypervisor()
+                        .interfaces()
                         .pairs()
                         .prepareSecondary(
                                 replicaId,
@@ -253,7 +253,7 @@ final class DiskGraphs implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        Await.result(hypervisor.asHypervisor().replicas().killAll());
+        Await.result(hypervisor.interfaces().replicas().killAll());
         hypervisor.close();
         Directories.delete(settings.runDir());
         Directories.delete(disksDirectory);

@@ -44,7 +44,7 @@ public record Machine(
                         DataDirectory::requiredClusterVersion,
                         LinkMeter.onPort(settings.livenessPorts().node()));
         return new Machine(
-                qemu.asHypervisor(),
+                qemu.interfaces(),
                 () ->
                         new KernelUplinks(
                                 new KernelUplinks.Settings(

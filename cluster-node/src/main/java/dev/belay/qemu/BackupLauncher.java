@@ -164,7 +164,7 @@ final class BackupLauncher {
                                             .noneMatch(replica ->
                                                     replica.replicaId().vm().equals(disks.vm())
                                                             && replica
-                                                                    .isRunningOrExitUnreported())) {
+                                                                    .isConsideredRunning())) {
                                         source.set(
                                                 new OfflineSource(
                                                         context.diskCopies()

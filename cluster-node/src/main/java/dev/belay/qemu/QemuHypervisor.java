@@ -90,7 +90,7 @@ public final class QemuHypervisor implements AutoCloseable {
         this.logRotator = new ReplicaLogRotator(settings.runDir());
     }
 
-    public Hypervisor asHypervisor() {
+    public Hypervisor interfaces() {
         return new Hypervisor(replicaOperations, pairOperations, inspector);
     }
 

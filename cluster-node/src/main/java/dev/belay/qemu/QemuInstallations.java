@@ -218,7 +218,7 @@ final class QemuInstallations implements QemuBuilds {
     @Override
     public Set<String> runningBuilds() {
         return replicas.all().stream()
-                .filter(Replica::isRunningOrExitUnreported)
+                .filter(Replica::isConsideredRunning)
                 .flatMap(replica -> runningBuild(replica).stream())
                 .collect(toSet());
     }
@@ -231,14 +231,14 @@ final class QemuInstallations implements QemuBuilds {
     @Override
     public Optional<String> buildOf(VmName vm, Epoch epoch) {
         return replicas.find(vm, epoch)
-                .filter(Replica::isRunningOrExitUnreported)
+                .filter(Replica::isConsideredRunning)
                 .flatMap(QemuInstallations::runningBuild);
     }
 
     @Override
     public Optional<String> machineType(VmName vm, Epoch epoch) {
         return replicas.find(vm, epoch)
-                .filter(Replica::isRunningOrExitUnreported)
+                .filter(Replica::isConsideredRunning)
                 .flatMap(replica -> argumentAfter("-machine", replica))
                 .map(option -> option.split(",", 2)[0]);
     }

@@ -143,7 +143,7 @@ final class QemuReplicas implements Replicas {
     public List<ReplicaStatus> runningReplicas() {
         return Stream.concat(
                         context.replicas().all().stream()
-                                .filter(Replica::isRunningOrExitUnreported)
+                                .filter(Replica::isConsideredRunning)
                                 .map(Replica::status),
                         reattacher.pendingCleanups().stream())
                 .toList();

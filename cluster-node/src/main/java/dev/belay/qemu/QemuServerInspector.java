@@ -252,7 +252,7 @@ final class QemuServerInspector implements ServerInspector {
 
     private boolean isInUse(DiskFile file) {
         return context.replicas().all().stream()
-                .filter(Replica::isRunningOrExitUnreported)
+                .filter(Replica::isConsideredRunning)
                 .filter(replica -> replica.replicaId().vm().equals(file.vm()))
                 .flatMap(replica -> replica.spec().disks().stream())
                 .anyMatch(disk -> disk.name().equals(file.disk()));

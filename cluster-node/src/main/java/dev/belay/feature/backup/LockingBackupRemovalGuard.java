@@ -39,7 +39,7 @@ record LockingBackupRemovalGuard(ClusterReader reader, EntityRequests entities)
                     || !Await.until(
                             CATCH_UP_TIMEOUT,
                             () -> reader.state(Singletons.BACKUP_LOCKS).contains(lockId))) {
-                throw new IOException("the cluster did not confirm that no restore needs it");
+                throw new IOException("the cluster did not confirm that the backup is unused");
             }
             var neededDirectories = new HashSet<>(updatedLocks.get().pinnedDirectories());
             neededDirectories.addAll(BackupParametersFactory.directoriesInUse(reader));

@@ -18,6 +18,7 @@ import java.util.function.DoubleConsumer;
 final class EsxiDeltaReader {
     private static final long SECTOR_BYTES = 512;
     private static final int GRAINS_PER_TABLE = 4096;
+    private static final int DIRECTORY_BATCH_ENTRIES = 4096;
     private static final int VMFS_SPARSE_MAGIC = 0x44574f43;
     private static final long SE_SPARSE_MAGIC = 0xcafebabeL;
     private static final long MAX_SECTORS = 1L << 38;
@@ -67,11 +68,11 @@ final class EsxiDeltaReader {
 
     /** Passes each changed range of the disk to the sink. */
     void copyChanges(VhdxReader.Sink sink, DoubleConsumer progress) throws IOException {
-        var directoryBatch = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
+        var directoryBatch = ByteBuffer.allocate(DIRECTORY_BATCH_ENTRIES * entryBytes);
         var table = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
         var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
-        for (long batchStart = 0; batchStart < tableCount; batchStart += GRAINS_PER_TABLE) {
-            int batchSize = (int) Math.min(GRAINS_PER_TABLE, tableCount - batchStart);
+        for (long batchStart = 0; batchStart < tableCount; batchStart += DIRECTORY_BATCH_ENTRIES) {
+            int batchSize = (int) Math.min(DIRECTORY_BATCH_ENTRIES, tableCount - batchStart);
             read(
                     directoryStart + batchStart * entryBytes,
                     directoryBatch.clear().limit(batchSize * entryBytes));

@@ -50,7 +50,7 @@ final class GuestDelayMonitor {
     void run() {
         long sampleStartNanos = System.nanoTime();
         while (Await.sleepMillis(INTERVAL.toMillis())
-                && member.replica().isRunningOrExitUnreported()
+                && member.replica().isConsideredRunning()
                 && !member.peerLossHandler().isLeavingPair()) {
             var write = meanWriteTime();
             long now = System.nanoTime();

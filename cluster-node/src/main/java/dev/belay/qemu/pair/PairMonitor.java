@@ -93,7 +93,7 @@ final class PairMonitor {
         var nextPingAt = TimeMark.now();
         var nextTuningAt = nextPingAt;
         var pollsWithoutReply = 0;
-        while (member.replica().isRunningOrExitUnreported()
+        while (member.replica().isConsideredRunning()
                 && Await.sleepMillis(settings.pollInterval().toMillis())
                 && !member.peerLossHandler().isLeavingPair()) {
             var client = member.replica().qmp();
@@ -292,7 +292,7 @@ final class PairMonitor {
                 .run(
                         () ->
                                 member.peerLossHandler().isLeavingPair()
-                                        || !member.replica().isRunningOrExitUnreported()
+                                        || !member.replica().isConsideredRunning()
                                         || member.isBorrowingMirrorDisks() != isBorrowingDisks,
                         this::onMirrorLost);
     }

@@ -56,7 +56,7 @@ final class RollingBitmaps {
      */
     static void rollPeriodically(PairMember member, Duration interval) {
         while (Await.sleepMillis(interval.toMillis())
-                && member.replica().isRunningOrExitUnreported()
+                && member.replica().isConsideredRunning()
                 && !member.peerLossHandler().isLeavingPair()
                 && !member.isBorrowingMirrorDisks()) {
             try {

@@ -141,7 +141,8 @@ public final class Replica {
         return manifest.taps();
     }
 
-    public boolean isRunningOrExitUnreported() {
+    /** Stays true after an exit until that has been reported. */
+    public boolean isConsideredRunning() {
         return isRunning() || exitMonitor.isExitUnreported();
     }
 

@@ -320,7 +320,7 @@ class ReplicaCommandAndFilesTest {
                         .timeout(QemuSettings.DEFAULT_TIMEOUT)
                         .build();
         try (var hypervisor = new QemuHypervisor(settings)) {
-            assertThat(hypervisor.asHypervisor().inspector().installationProblems())
+            assertThat(hypervisor.interfaces().inspector().installationProblems())
                     .anyMatch(problem -> problem.contains("/nowhere/qemu. Install QEMU 11.1"))
                     .anyMatch(
                             problem -> problem.startsWith("The watchdog (belay-leash) is missing"));

@@ -74,7 +74,7 @@ class DiscoveredWatchdogsTest {
                 var fakeWatchdogSocket = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             fakeWatchdogSocket.bind(
                     UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
-            var replicas = hypervisor.asHypervisor().replicas();
+            var replicas = hypervisor.interfaces().replicas();
 
             replicas.extendDeadline(REPLICA_ID.incarnation(), deadline);
             Await.result(replicas.reattach());

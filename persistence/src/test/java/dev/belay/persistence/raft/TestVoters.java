@@ -185,7 +185,7 @@ public final class TestVoters implements AutoCloseable {
                 .ignoreExceptions()
                 .until(() -> {
                     journals.values().stream()
-                            .filter(leader -> leader.leaderCandidates().contains(name))
+                            .filter(voter -> voter.leaderCandidates().contains(name))
                             .forEach(leader -> awaitResult(leader.transferLeadership(name)));
                     return journals.values().stream()
                             .allMatch(journal -> journal.leader().equals(Optional.of(name)));

@@ -48,8 +48,8 @@ public final class DrillPlanStateMachine {
         return switch (event) {
             case DrillsPlanned(var at, var schedule) ->
                     new DrillPlan(schedule, at, state.lastDrills());
-            // If the previous drill needs attention, start with the verdict DIFFERED_FROM_FORECAST,
-            // which keeps the server flagged until the new drill succeeds.
+            // A server whose previous drill needs attention stays flagged until the new one
+            // succeeds.
             case DrillBegan(var at, var server) ->
                     withLastDrill(
                             state,
