@@ -69,7 +69,8 @@ final class ProtectionRestoredRule implements HistoryRule {
     }
 
     /**
-     * Returns the time by which all peers that were dropped for being slow must be back. Belay first measures that they are fast again, which may last into later faults.
+     * Returns the time by which all peers that were dropped for being slow must be back. Belay
+     * first measures that they are fast again, which may last into later faults.
      */
     private static long slowPeerDeadline(ChaosHistory history, long now) {
         return history.faults().stream()

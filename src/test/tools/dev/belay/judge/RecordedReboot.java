@@ -10,8 +10,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * A change of a guest's boot ID, with the faults that may have led to it. All faults since the VM was last protected count, because a VM with one up-to-date copy keeps running on a fenced
- * server, and reboots only when that server rejoins.
+ * A change of a guest's boot ID, with the faults that may have led to it. All faults since the VM
+ * was last protected count, because a VM with one up-to-date copy keeps running on a fenced server,
+ * and reboots only when that server rejoins.
  *
  * @param at when the new boot first replied
  * @param causesSince the start of the period in which causes are sought

@@ -2,9 +2,6 @@ package dev.belay.model;
 
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 
 /** The progress of a job, in bytes. */
 public record ByteProgress(long doneBytes, long totalBytes) {

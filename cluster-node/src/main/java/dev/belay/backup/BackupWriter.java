@@ -1,9 +1,9 @@
 package dev.belay.backup;
 
-import dev.belay.job.ByteCounter;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.input.Mappers;
+import dev.belay.job.ByteCounter;
 import dev.belay.model.BackupContext;
 import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;

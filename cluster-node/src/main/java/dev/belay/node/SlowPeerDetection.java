@@ -61,14 +61,18 @@ final class SlowPeerDetection {
     }
 
     /**
-     * Returns false for a delay that the local disk may have caused. This is checked locally: if this disk and the peer's slow down together, the cluster log may at first show only the peer's as slow.
+     * Returns false for a delay that the local disk may have caused. This is checked locally: if
+     * this disk and the peer's slow down together, the cluster log may at first show only the
+     * peer's as slow.
      */
     boolean shouldForward(VmInput input) {
         return !(input instanceof VmInput.GuestDelayed)
                 || (isEnabled.getAsBoolean() && disk.isFast());
     }
 
-    /** Returns this server's components in the cluster log, which lists a speed only if it is slow. */
+    /**
+     * Returns this server's components in the cluster log, which lists a speed only if it is slow.
+     */
     private List<Component> recorded(Predicate<Component.Kind> kinds) {
         return view.get().server(nodes.self()).stream()
                 .flatMap(server -> server.components().stream())

@@ -163,8 +163,7 @@ final class BackupLauncher {
                                     if (context.replicas().all().stream()
                                             .noneMatch(replica ->
                                                     replica.replicaId().vm().equals(disks.vm())
-                                                            && replica
-                                                                    .isConsideredRunning())) {
+                                                            && replica.isConsideredRunning())) {
                                         source.set(
                                                 new OfflineSource(
                                                         context.diskCopies()

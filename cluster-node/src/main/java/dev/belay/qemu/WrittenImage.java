@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.job.ByteCounter;
 import dev.belay.backup.Checksum;
+import dev.belay.job.ByteCounter;
 import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;
 import dev.belay.os.NativeDigest;

@@ -139,7 +139,8 @@ public final class RecoverCommand implements Callable<Integer> {
                         recoveryId,
                         Set.of())
                 .writeWithBackup(settings.dataDir());
-        // If this step is interrupted, the node drops its tunnel peers itself, as after any removal.
+        // If this step is interrupted, the node drops its tunnel peers itself, as after any
+        // removal.
         LocalTunnel.updatePeers(settings, _ -> List.of());
         options.print(
                 """

@@ -911,7 +911,7 @@ class CliTest {
 
         assertThat(belay("image list")).isZero();
         assertThat(out())
-                .contains("Debian-13    no      64", "drivers.iso  yes     64")
+                .contains("Debian-13    no   64", "drivers.iso  yes  64")
                 .contains("beta does not have Debian-13", "not transferred");
         assertThat(belay("image remove Debian-13")).isZero();
         assertThat(belay("image remove Debian-13")).isEqualTo(1);

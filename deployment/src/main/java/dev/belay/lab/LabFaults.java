@@ -118,7 +118,8 @@ record LabFaults(LabHandle lab) {
     }
 
     /**
-     * Undoes {@link #pauseJvm}, and returns whether it was in effect. A guest stays paused if its watchdog paused it in the meantime.
+     * Undoes {@link #pauseJvm}, and returns whether it was in effect. A guest stays paused if its
+     * watchdog paused it in the meantime.
      */
     boolean resumeHungJvm(String node) {
         var hungJvm = lab.hungJvmPid(node);

@@ -54,7 +54,8 @@ final class LinkRelay {
 
     private static KernelSocket open(int interfaceIndex) throws IOException {
         var socket = KernelSocket.open(AF_PACKET, 0);
-        // Frames on a veth device lack checksums and exceed the MTU. This header marks them as such.
+        // Frames on a veth device lack checksums and exceed the MTU. This header marks them as
+        // such.
         socket.setOption(SOL_PACKET, PACKET_VNET_HDR, struct(4).putInt(0, 1));
         socket.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, struct(4).putInt(0, 1));
         socket.setOption(SOL_SOCKET, SO_RCVBUFFORCE, struct(4).putInt(0, RECEIVE_BUFFER_BYTES));

@@ -16,7 +16,8 @@ import java.util.concurrent.TimeUnit;
  * Estimates the bandwidth to a {@link LivenessPort} by timing short bursts. The fastest burst
  * counts, because a busy CPU can slow a burst down but never speed it up.
  *
- * <p>The peer first echoes the request line. Each burst then consists of a 32-bit length and that many bytes, and the peer acknowledges it with one byte.
+ * <p>The peer first echoes the request line. Each burst then consists of a 32-bit length and that
+ * many bytes, and the peer acknowledges it with one byte.
  */
 final class BandwidthProbe {
     static final String REQUEST = LivenessPort.PROTOCOL + " discard";

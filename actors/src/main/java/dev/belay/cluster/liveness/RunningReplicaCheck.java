@@ -23,9 +23,9 @@ import java.util.stream.Stream;
 
 /**
  * Finds the replicas that the cluster log shows as running, but that may have been killed. A server
- * cannot record an exit while it is unreachable or has no quorum, and needs a few seconds to catch up afterward.
- * After such an outage, each server is therefore asked what it runs, until its reply includes every replica that the log shows there. The
- * result is used only for display.
+ * cannot record an exit while it is unreachable or has no quorum, and needs a few seconds to catch
+ * up afterward. After such an outage, each server is therefore asked what it runs, until its reply
+ * includes every replica that the log shows there. The result is used only for display.
  */
 public final class RunningReplicaCheck {
     private static final String REQUEST = LivenessPort.PROTOCOL + " running";
@@ -35,7 +35,10 @@ public final class RunningReplicaCheck {
     /** Longer than an election, but too short for a lease to expire. */
     private static final Duration TOLERATED_QUORUM_LOSS = Duration.ofMillis(1500);
 
-    /** If a server does not reply for this long, the log is trusted, so that a blocked port does not make VMs look down. */
+    /**
+     * If a server does not reply for this long, the log is trusted, so that a blocked port does not
+     * make VMs look down.
+     */
     private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(10);
 
     /** What one server has replied since its last outage. */
@@ -73,7 +76,10 @@ public final class RunningReplicaCheck {
                 "poll-running", "check which VMs run", Duration.ZERO, () -> INTERVAL, this::run);
     }
 
-    /** Returns the replicas that may have been killed, except on unreachable servers, whose status is known to be stale. */
+    /**
+     * Returns the replicas that may have been killed, except on unreachable servers, whose status
+     * is known to be stale.
+     */
     public Set<ReplicaId> unconfirmedReplicas() {
         boolean isQuorumLost = lastQuorum.isOlderThan(TOLERATED_QUORUM_LOSS);
         return recordedReplicas()

@@ -36,7 +36,9 @@ final class WatchdogProbe {
         this.overdueAfter = overdueAfter;
     }
 
-    /** Discards earlier watchdog responses, so that they do not count when a later reply is overdue. */
+    /**
+     * Discards earlier watchdog responses, so that they do not count when a later reply is overdue.
+     */
     void onNodeReplied() {
         currentGap = new ReplyGap();
     }

@@ -22,7 +22,8 @@ public sealed interface ServerAction {
      * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
      * then rejoin with the next incarnation.
      *
-     * @param fenced whether that incarnation was fenced. If it was not, and the server still holds it, this action is stale and the server may ignore it
+     * @param fenced whether that incarnation was fenced. If it was not, and the server still holds
+     *     it, this action is stale and the server may ignore it
      */
     record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced)
             implements ServerAction {}

@@ -19,7 +19,9 @@ public record SpeedRequirements(ServerName self, Duration electionTimeout) {
     /** In bytes per second. A busy gigabit link passes, and a link of 100 Mbit/s does not. */
     public static final long MIN_BANDWIDTH = 200 * BYTES_PER_MEGABIT;
 
-    /** Applies even with a long election timeout, because each mirrored write takes a round trip. */
+    /**
+     * Applies even with a long election timeout, because each mirrored write takes a round trip.
+     */
     private static final Duration MAX_SERVER_ROUND_TRIP = Duration.ofMillis(50);
 
     public Optional<Concern> checkWitnessRoundTrip(

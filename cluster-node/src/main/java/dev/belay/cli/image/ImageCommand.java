@@ -1,6 +1,5 @@
 package dev.belay.cli.image;
 
-import dev.belay.job.ByteCounter;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiPaths;
@@ -9,8 +8,8 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import dev.belay.job.ByteCounter;
 import dev.belay.job.ProgressLine;
-import dev.belay.model.ByteProgress;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.nio.file.Files;

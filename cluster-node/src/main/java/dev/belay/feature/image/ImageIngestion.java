@@ -1,6 +1,5 @@
 package dev.belay.feature.image;
 
-import dev.belay.job.ByteCounter;
 import dev.belay.backup.Checksum;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
@@ -9,9 +8,9 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.TaskRegistry;
+import dev.belay.job.ByteCounter;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
-import dev.belay.model.ByteProgress;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;

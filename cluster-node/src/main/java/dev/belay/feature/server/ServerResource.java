@@ -20,10 +20,8 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireNames;
-import dev.belay.os.Await;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -138,7 +136,8 @@ record ServerResource(
 
     private boolean awaitFenced(String name) {
         var nodes = new NodeLookup(api.reader());
-        return HandlerGroup.pollUntil(FENCING_TIMEOUT, () -> nodes.server(name).state().equals("fenced"));
+        return HandlerGroup.pollUntil(
+                FENCING_TIMEOUT, () -> nodes.server(name).state().equals("fenced"));
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {

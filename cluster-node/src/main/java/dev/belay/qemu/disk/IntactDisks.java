@@ -17,8 +17,8 @@ import java.util.Optional;
 
 /**
  * The list of the disks that still have their old contents although a sync has been prepared. It
- * keeps an outdated copy usable while the primary is unreachable, waiting to sync or comparing checksums (safety rule
- * 35).
+ * keeps an outdated copy usable while the primary is unreachable, waiting to sync or comparing
+ * checksums (safety rule 35).
  *
  * <p>The file holds the sync's epoch and the disk names, one per line, and ends at the first zero
  * byte. It is exported over NBD, and the primary erases it before its first write. All methods

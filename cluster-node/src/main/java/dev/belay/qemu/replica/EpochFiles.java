@@ -58,7 +58,8 @@ public final class EpochFiles {
         // Overwrite in place, because NFS clients cache directory entries and could miss a rename.
         var line = String.format(Locale.ROOT, "%019d\n", replica.epoch().value());
         Files.writeString(file, line, CREATE, WRITE, NOFOLLOW_LINKS);
-        // Link the file for the watchdogs only after overwriting it. Until then, it could still hold a
+        // Link the file for the watchdogs only after overwriting it. Until then, it could still
+        // hold a
         // higher epoch from an earlier cluster.
         if (!Files.isSymbolicLink(replica.epochFileLink())) {
             Files.createSymbolicLink(replica.epochFileLink(), file);

@@ -15,8 +15,9 @@ import org.slf4j.LoggerFactory;
  * Lets a replica run without a lease while no other server can take its VM over (safety rule 34).
  * An exempt replica's watchdogs are disarmed, and its taps are held open.
  *
- * <p>A marker file exists whenever either may be the case, so that the next node process can restore or end the exemption. The
- * files need no fsync, because the replica does not survive a reboot.
+ * <p>A marker file exists whenever either may be the case, so that the next node process can
+ * restore or end the exemption. The files need no fsync, because the replica does not survive a
+ * reboot.
  */
 public final class LeaseExemption {
     private static final Logger log = LoggerFactory.getLogger(LeaseExemption.class);
@@ -29,8 +30,9 @@ public final class LeaseExemption {
     }
 
     /**
-     * Begins the exemption in the background, unless the cluster's command to do so predates the last finished sync.
-     * The cluster repeats the command, so a failed or skipped attempt needs no retry.
+     * Begins the exemption in the background, unless the cluster's command to do so predates the
+     * last finished sync. The cluster repeats the command, so a failed or skipped attempt needs no
+     * retry.
      */
     public void begin(Epoch lastEndedPeer, PacketFilter filter) {
         if (!lock.isLocked() && !isInEffect(filter)) {

@@ -160,7 +160,10 @@ public final class SyncThrottle implements AutoCloseable {
         return bandwidth.filter(measured -> measured < SpeedRequirements.MIN_BANDWIDTH).isPresent();
     }
 
-    /** On a slow link, each sync's peak is the whole bandwidth, so the lowest allowed limit is divided among the syncs. */
+    /**
+     * On a slow link, each sync's peak is the whole bandwidth, so the lowest allowed limit is
+     * divided among the syncs.
+     */
     private int maxSlowdown() {
         return (isUrgent ? MAX_URGENT_SLOWDOWN : MAX_SLOWDOWN)
                 * (isSlowLink() ? activeSyncs.get() : 1);

@@ -77,7 +77,9 @@ public final class FutileFencing {
                         vm -> vm instanceof VmState.Lockstep || vm instanceof VmState.FailingOver);
     }
 
-    /** Returns whether the user has forced a stop. A graceful stop waits for the server to return. */
+    /**
+     * Returns whether the user has forced a stop. A graceful stop waits for the server to return.
+     */
     private static boolean isBeingKilled(Present state) {
         return !state.vm().shouldRun()
                 && state instanceof VmState.Stopping stopping

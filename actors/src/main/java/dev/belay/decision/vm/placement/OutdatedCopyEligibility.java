@@ -77,7 +77,8 @@ public final class OutdatedCopyEligibility {
     }
 
     /**
-     * Suggests {@code --from-outdated-copy} if all up-to-date copies are unreachable, but another server is up.
+     * Suggests {@code --from-outdated-copy} if all up-to-date copies are unreachable, but another
+     * server is up.
      */
     public static Optional<String> advice(Present state, ClusterView view) {
         var vm = state.vm();

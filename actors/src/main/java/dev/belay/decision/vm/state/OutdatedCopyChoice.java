@@ -14,8 +14,9 @@ import java.util.Set;
  * Makes one outdated disk copy a VM's only copy, and disowns all others (safety rule 35).
  *
  * <p>A copy belongs to the VM that owns the epoch in which the copy was created. Each epoch is
- * granted to one server, so the VM disowns the other copies by keeping only the chosen copy's epoch. The other servers
- * then set their files aside before a sync, as they do with those of a deleted VM.
+ * granted to one server, so the VM disowns the other copies by keeping only the chosen copy's
+ * epoch. The other servers then set their files aside before a sync, as they do with those of a
+ * deleted VM.
  */
 final class OutdatedCopyChoice {
     private OutdatedCopyChoice() {}

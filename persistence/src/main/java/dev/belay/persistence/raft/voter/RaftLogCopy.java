@@ -34,8 +34,8 @@ import org.apache.ratis.util.SizeInBytes;
  * A working copy of a stopped voter's state, which can be extended and saved as the start of a new
  * Raft group. The voter's own files are only read.
  *
- * <p>The copy includes the entries that the voter had not yet marked as committed, because the leader
- * may have committed them and acted on them.
+ * <p>The copy includes the entries that the voter had not yet marked as committed, because the
+ * leader may have committed them and acted on them.
  */
 public final class RaftLogCopy implements AutoCloseable {
     private static final int ENTRIES_PER_COMMIT = 256;
