@@ -62,7 +62,7 @@ class ComponentFailureTest {
      * server.
      */
     @ParameterizedTest
-    @EnumSource(names = "DISK_(?!ERROR).*", mode = EnumSource.Mode.MATCH_ANY)
+    @EnumSource(names = {"DISK_HANG", "DISK_FULL", "DISK_READ_ONLY"})
     void survivesLocalDiskFault(ComponentFault fault) {
         var server = cluster.serverOf(VM_NAME);
         vm.assertUninterrupted(() -> {
