@@ -110,11 +110,11 @@ record ServerResource(
                             fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals),
                             expectedValue);
                 });
-        boolean wasSpared = isSparedForOnlyCopy(server);
+        boolean needsProof = !server.state().equals("fenced") && hasOnlyCopyOfVm(server);
         var response = submitConfirmation(request, server);
         // The first confirmation only fences the server. A VM on its only disk copy also needs the
         // one that counts as proof, which the server's entity accepts only after that.
-        return wasSpared && awaitFenced(name) ? submitConfirmation(request, server) : response;
+        return needsProof && awaitFenced(name) ? submitConfirmation(request, server) : response;
     }
 
     private HttpResponse submitConfirmation(HttpRequest request, NodeInfo server) {
@@ -127,9 +127,8 @@ record ServerResource(
                 "Retrying is safe as long as the server is powered off");
     }
 
-    private boolean isSparedForOnlyCopy(NodeInfo server) {
-        return server.state().equals("out-of-reach")
-                && api.reader().vms().stream()
+    private boolean hasOnlyCopyOfVm(NodeInfo server) {
+        return api.reader().vms().stream()
                         .flatMap(vm -> OnlyCopy.replica(vm).stream())
                         .anyMatch(replica -> replica.server().equals(server.name()));
     }
