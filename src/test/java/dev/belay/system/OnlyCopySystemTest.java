@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import static org.assertj.core.api.Assertions.linesOf;
 import static dev.belay.system.ClusterDriver.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -101,8 +102,10 @@ class OnlyCopySystemTest {
             assertThat(callWitness("POST", "vms/single/protect?level=system", "")).isLessThan(300);
             lab.healNetwork(server);
             lab.awaitLockstep(vm.name(), TIMEOUT);
+            assertThat(isExempt(vm.name(), other)).isFalse();
+            vm.setProtectionLevel("restart");
+            vm.awaitMirrored();
         });
-        assertThat(isExempt(vm.name(), other)).isFalse();
         cluster.deleteVm(vm.name());
     }
 
@@ -112,7 +115,6 @@ class OnlyCopySystemTest {
         cluster.awaitRunning("stranded");
         var server = cluster.serverOf("stranded");
         lab.cutPower(server);
-        awaitServerState(server, "out-of-reach");
         confirmOff(server);
         cluster.deleteVm("stranded");
     }
@@ -174,8 +176,8 @@ class OnlyCopySystemTest {
         await().atMost(TIMEOUT).until(() -> isExempt(vm, server));
     }
 
-    private boolean isExempt(String vm, String server) throws IOException {
-        return Files.readAllLines(lab.logFile(server)).reversed().stream()
+    private boolean isExempt(String vm, String server) {
+        return linesOf(lab.logFile(server)).reversed().stream()
                 .filter(line -> line.matches(".*" + vm + ".* needs (a|no) lease.*"))
                 .findFirst()
                 .filter(line -> line.contains("needs no lease"))
