@@ -1,8 +1,8 @@
 package dev.belay.system;
 
-import static org.assertj.core.api.Assertions.linesOf;
 import static dev.belay.system.ClusterDriver.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.linesOf;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;

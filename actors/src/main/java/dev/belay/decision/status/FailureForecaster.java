@@ -114,7 +114,12 @@ public final class FailureForecaster {
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
-                                describePause(vmState.spec())))
+                                OnlyCopy.replica(vmState)
+                                        .filter(replica -> replica.server().equals(node.name()))
+                                        .map(_ ->
+                                                "Down until %s and quorum are back."
+                                                        .formatted(node.name()))
+                                        .orElseGet(() -> describePause(vmState.spec()))))
                 .toList();
     }
 

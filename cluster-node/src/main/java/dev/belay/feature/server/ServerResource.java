@@ -129,8 +129,8 @@ record ServerResource(
 
     private boolean hasOnlyCopyOfVm(NodeInfo server) {
         return api.reader().vms().stream()
-                        .flatMap(vm -> OnlyCopy.replica(vm).stream())
-                        .anyMatch(replica -> replica.server().equals(server.name()));
+                .flatMap(vm -> OnlyCopy.replica(vm).stream())
+                .anyMatch(replica -> replica.server().equals(server.name()));
     }
 
     private boolean awaitFenced(String name) {
