@@ -836,6 +836,7 @@ paths:
       operationId: confirmServerOff
       x-role: admin
       summary: Manually confirm that a server is powered off
+      description: If the server has a VM's only disk copy, the request waits up to 8 s until the server is fenced. With a longer lease, repeat the request once it is.
       requestBody:
         required: true
         content:
