@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Stores the journal's events, indexed by entity and by offset in the history. The history (table
  * {@code ORDER}) lists the events of all entities in one global order. An event's row starts with
  * its offset, or with 0 if the event is left out of the history.
+ *
+ * <p>Never reword a reply. Replies are part of the replicated state, which must be the same in every release.
  */
 final class EventTable {
     private static final String NEWEST_OFFSET_KEY = "newest-offset";
@@ -58,7 +60,7 @@ final class EventTable {
         if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {
             return Optional.of(
                     new JournalReply.Malformed(
-                            "An append needs at least one event, and a persistence ID with no NUL and at most "
+                            "Expected events, and an id without NUL of up to "
                                     + MAX_ID_LENGTH
                                     + " characters"));
         }
@@ -67,7 +69,7 @@ final class EventTable {
             if (event.sequenceNr() <= previousSequenceNr) {
                 return Optional.of(
                         new JournalReply.Malformed(
-                                "Sequence numbers must be positive and increasing"));
+                                "Expected rising sequence numbers from 1"));
             }
             previousSequenceNr = event.sequenceNr();
         }

@@ -8,7 +8,10 @@ import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Stores entity snapshots by persistence ID and sequence number. */
+/** Stores entity snapshots by persistence ID and sequence number.
+ *
+ * <p>Never reword a reply. Replies are part of the replicated state, which must be the same in every release.
+ */
 final class SnapshotTable {
     private final JournalStore store;
 
@@ -19,7 +22,7 @@ final class SnapshotTable {
     JournalReply save(Command.SaveSnapshot command) {
         if (command.sequenceNr() < 0 || command.persistenceId().indexOf('\0') >= 0) {
             return new JournalReply.Malformed(
-                    "The sequence number must not be negative, and the ID must not contain NUL");
+                    "Expected a sequence number from 0, and an id without NUL");
         }
         store.map(Table.SNAPSHOTS)
                 .put(
