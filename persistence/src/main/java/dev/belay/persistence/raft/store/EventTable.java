@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * {@code ORDER}) lists the events of all entities in one global order. An event's row starts with
  * its offset, or with 0 if the event is left out of the history.
  *
- * <p>Never reword a reply. Replies are part of the replicated state, which must be the same in every release.
+ * <p>Never reword a reply. Replies are part of the replicated state, which must be the same in
+ * every release.
  */
 final class EventTable {
     private static final String NEWEST_OFFSET_KEY = "newest-offset";
@@ -68,8 +69,7 @@ final class EventTable {
         for (var event : append.events()) {
             if (event.sequenceNr() <= previousSequenceNr) {
                 return Optional.of(
-                        new JournalReply.Malformed(
-                                "Expected rising sequence numbers from 1"));
+                        new JournalReply.Malformed("Expected rising sequence numbers from 1"));
             }
             previousSequenceNr = event.sequenceNr();
         }

@@ -8,9 +8,11 @@ import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Stores entity snapshots by persistence ID and sequence number.
+/**
+ * Stores entity snapshots by persistence ID and sequence number.
  *
- * <p>Never reword a reply. Replies are part of the replicated state, which must be the same in every release.
+ * <p>Never reword a reply. Replies are part of the replicated state, which must be the same in
+ * every release.
  */
 final class SnapshotTable {
     private final JournalStore store;
