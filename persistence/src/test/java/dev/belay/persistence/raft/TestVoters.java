@@ -67,7 +67,15 @@ public final class TestVoters implements AutoCloseable {
             Path directory, int count, UnaryOperator<JournalSettings> settingsCustomizer) {
         var testVoters = new TestVoters(directory, loopbackAddresses(count), settingsCustomizer);
         testVoters.addresses.keySet().forEach(testVoters::startVoter);
+        // Ratis ignores the vote of a voter whose log is still empty. A test that stopped the
+        // leader too early would therefore never get a new one.
+        await().atMost(TIMEOUT).until(testVoters::haveAllFollowersCaughtUp);
         return testVoters;
+    }
+
+    private boolean haveAllFollowersCaughtUp() {
+        return journals.values().stream()
+                .anyMatch(journal -> journal.leaderCandidates().size() == journals.size() - 1);
     }
 
     public static TestVoters createUnstarted(
