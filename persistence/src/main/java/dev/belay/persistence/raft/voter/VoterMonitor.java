@@ -114,7 +114,8 @@ final class VoterMonitor {
 
     /** Returns the voters that responded recently and are caught up. */
     Set<String> leaderCandidates() {
-        return followersWithEntry(previousCommitIndex);
+        // Just after the first election, the index is still -1, which an empty log would match.
+        return followersWithEntry(Math.max(0, previousCommitIndex));
     }
 
     /**
