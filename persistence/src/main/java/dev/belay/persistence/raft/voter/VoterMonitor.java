@@ -126,12 +126,14 @@ final class VoterMonitor {
     private Set<String> followersWithEntry(long index) {
         try {
             var division = server.getDivision(RatisConfig.groupId(settings));
+            // Check this first, because Ratis cannot describe the role of a starting voter.
+            if (!division.getInfo().isLeaderReady()) {
+                return Set.of();
+            }
             var role = division.getInfo().getRoleInfoProto();
             var matchIndexes = division.getInfo().getFollowerMatchIndices();
             var followers = role.getLeaderInfo().getFollowerInfoList();
-            if (!division.getInfo().isLeaderReady()
-                    || matchIndexes == null
-                    || matchIndexes.length != followers.size()) {
+            if (matchIndexes == null || matchIndexes.length != followers.size()) {
                 return Set.of();
             }
             // Allow three heartbeat intervals. Ratis sends two heartbeats per minimum election
