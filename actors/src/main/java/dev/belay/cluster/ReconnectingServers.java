@@ -41,6 +41,8 @@ public final class ReconnectingServers extends Setup {
     private final Map<String, ProbeState> byAddress = new HashMap<>();
 
     /**
+     * Records the result of one probe.
+     *
      * @param runId identifies the responding process, if any
      * @param now monotonic time
      */
