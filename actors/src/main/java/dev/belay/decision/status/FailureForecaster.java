@@ -114,12 +114,10 @@ public final class FailureForecaster {
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
-                                OnlyCopy.replica(vmState)
-                                        .filter(replica -> replica.server().equals(node.name()))
-                                        .map(_ ->
-                                                "Down until %s and quorum are back."
-                                                        .formatted(node.name()))
-                                        .orElseGet(() -> describePause(vmState.spec()))))
+                                OnlyCopy.isOn(vmState, node.name())
+                                        ? "Down until %s and quorum are back."
+                                                .formatted(node.name())
+                                        : describePause(vmState.spec())))
                 .toList();
     }
 

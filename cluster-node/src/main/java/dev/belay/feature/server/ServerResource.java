@@ -128,9 +128,7 @@ record ServerResource(
     }
 
     private boolean hasOnlyCopyOfVm(NodeInfo server) {
-        return api.reader().vms().stream()
-                .flatMap(vm -> OnlyCopy.replica(vm).stream())
-                .anyMatch(replica -> replica.server().equals(server.name()));
+        return api.reader().vms().stream().anyMatch(vm -> OnlyCopy.isOn(vm, server.name()));
     }
 
     private boolean awaitFenced(String name) {

@@ -61,13 +61,7 @@ public final class FutileFencing {
      * copy is not powered off merely for a peer that another VM has dropped.
      */
     public static boolean needsPowerOff(ServerName server, Collection<Present> vms) {
-        var onlyCopies =
-                vms.stream()
-                        .filter(vm ->
-                                OnlyCopy.replica(vm)
-                                        .map(ReplicaId::server)
-                                        .equals(Optional.of(server)))
-                        .toList();
+        var onlyCopies = vms.stream().filter(vm -> OnlyCopy.isOn(vm, server)).toList();
         var pairs = vms.stream().filter(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
         if (onlyCopies.isEmpty()) {
             return pairs.findAny().isPresent();

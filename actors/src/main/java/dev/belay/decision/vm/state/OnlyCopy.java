@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.state;
 
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import java.util.Optional;
 
 /**
@@ -16,5 +17,10 @@ public final class OnlyCopy {
                 ? ReplicaIds.current(state)
                         .filter(replica -> present.vm().hasUpToDateDisksOnlyOn(replica.server()))
                 : Optional.empty();
+    }
+
+    /** Returns whether the VM may be running on this server, and only this server has its disks. */
+    public static boolean isOn(VmState state, ServerName server) {
+        return replica(state).filter(replica -> replica.server().equals(server)).isPresent();
     }
 }
