@@ -61,6 +61,7 @@ class BriefOutageTest {
     /** An unchanged incarnation number shows that the server was never declared failed. */
     @Test
     void twoSecondLinkOutageCausesNoFailover() {
+        awaitMirror();
         var server = cluster.serverOf("mirrored");
         var initialIncarnation = cluster.node(server).path("incarnation").asLong();
         var before = serverAndFailoverCount("mirrored");
@@ -94,14 +95,18 @@ class BriefOutageTest {
         assertVmsSurviveNetworkOutage();
     }
 
-    private static void assertVmsSurviveNetworkOutage() {
-        // Without its mirror, the VM would not pause (safety rule 34).
+    /** Without its mirror, the VM would neither pause nor fail over (safety rule 34). */
+    private static void awaitMirror() {
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(
                         () -> cluster.vm("mirrored"),
                         vm ->
                                 vm.path("state").asText().equals("Running")
                                         && vm.hasNonNull("secondary"));
+    }
+
+    private static void assertVmsSurviveNetworkOutage() {
+        awaitMirror();
         var before =
                 List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
         var outage =
