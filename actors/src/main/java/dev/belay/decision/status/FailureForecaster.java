@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -126,7 +127,7 @@ public final class FailureForecaster {
             return "Killed, because a Xen guest cannot pause. It restarts when quorum is restored.";
         }
         return spec.disks().stream()
-                        .anyMatch(disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly())
+                        .anyMatch(DiskSpec::isWritableShared)
                 ? "Paused until quorum is restored. It reboots if that takes longer than belay.lease.shared-disk-pause."
                 : "Paused until quorum is restored.";
     }

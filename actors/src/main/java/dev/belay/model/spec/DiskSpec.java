@@ -93,6 +93,11 @@ public record DiskSpec(
         return !kind.isCreatedByBelay() && !readOnly;
     }
 
+    /** Returns whether the disk is locked while the VM runs (safety rule 21). */
+    public boolean isWritableShared() {
+        return kind == DiskKind.SHARED && !readOnly;
+    }
+
     public boolean isUefiVariableStore() {
         return bus == DiskBus.FLASH;
     }

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.spec.DiskSpec;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.admin.ClusterReader;
@@ -198,7 +199,7 @@ record OutdatedCopySurvey(
     private String describeLoss(ServerName server, Optional<Instant> since) {
         boolean hasSharedDisk =
                 state.spec().disks().stream()
-                        .anyMatch(disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
+                        .anyMatch(DiskSpec::isWritableShared);
         return "The copy on %s fell behind at %s. Anything that the VM wrote after that may be lost.%s"
                 .formatted(
                         server,

@@ -103,7 +103,7 @@ public final class DiskFiles {
      * Returns the indexes of the writable shared disks, which only one server may use at a time.
      */
     public static List<Integer> writableSharedDiskIndexes(VmSpec spec) {
-        return diskIndexes(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
+        return diskIndexes(spec, DiskSpec::isWritableShared);
     }
 
     /**
