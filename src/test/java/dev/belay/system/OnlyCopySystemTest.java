@@ -190,8 +190,15 @@ class OnlyCopySystemTest {
                 .until(() -> cluster.node(server).path("state").asText(), state::equals);
     }
 
-    /** The confirmation is refused until the witness has noticed that the server is gone. */
+    /** The first confirmation fences the server, and the second one is the proof. */
     private void confirmOff(String server) {
+        submitConfirmation(server);
+        awaitServerState(server, "fenced");
+        submitConfirmation(server);
+    }
+
+    /** The confirmation is refused until the witness has noticed that the server is gone. */
+    private void submitConfirmation(String server) {
         var body = "{\"confirm\": \"%s\"}".formatted(server);
         await().atMost(TIMEOUT)
                 .until(() ->

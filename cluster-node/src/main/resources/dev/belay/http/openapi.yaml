@@ -836,7 +836,7 @@ paths:
       operationId: confirmServerOff
       x-role: admin
       summary: Manually confirm that a server is powered off
-      description: If the server has a VM's only disk copy, the request waits up to 8 s until the server is fenced. With a longer lease, repeat the request once it is.
+      description: Fences the server. If it is already fenced, the request also counts as proof that a lockstep VM, or a VM whose only disk copy is there, no longer runs on it.
       requestBody:
         required: true
         content:

@@ -768,7 +768,7 @@ class CliTest {
         assertThat(err()).contains("'alpha' is responding");
         node.cluster.isAlphaReachable = false;
         assertThat(belay("server confirm-off alpha --yes-i-checked")).isZero();
-        assertThat(out()).contains("as soon as fencing is confirmed");
+        assertThat(out()).contains("as soon as fencing is confirmed", "second confirmation");
     }
 
     @Test

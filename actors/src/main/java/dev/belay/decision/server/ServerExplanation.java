@@ -59,7 +59,7 @@ public final class ServerExplanation {
 
     /** Explains why an unresponsive server is not fenced, and how to give up on it. */
     public static String futileFencingMessage(ServerName server) {
-        return "It is not fenced, because its VMs may still be running there and no responding server has their up-to-date disks. If you are certain that it is powered off, confirm it (if you are wrong, a VM may run twice): belay server confirm-off %s --yes-i-checked"
+        return "It is not fenced, because its VMs may still be running there and no responding server has their up-to-date disks. If you are certain that it is powered off, have it fenced: belay server confirm-off %s --yes-i-checked"
                 .formatted(server);
     }
 }

@@ -259,8 +259,8 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Confirm that a server is powered off, so that its VMs fail over when its lease expires.",
                 "Check the machine itself first. If it is still running, its VMs will be stopped there.",
-                "WARNING: If the server is already fenced or has a VM's only disk copy, Belay relies on your confirmation alone.",
-                "If you are wrong, such a VM or a lockstep VM may run twice (split brain)."
+                "A lockstep VM, or a VM whose only disk copy is there, can run without a lease. For these, confirm again once the server is fenced.",
+                "WARNING: Belay then relies on your confirmation alone. If you are wrong, such a VM may run twice (split brain)."
             })
     int confirmOff(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
@@ -273,8 +273,13 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session -> {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
-            printServerState(
-                    session, session.client().post(ApiPaths.server(name) + "/confirm-off", body));
+            var response = session.client().post(ApiPaths.server(name) + "/confirm-off", body);
+            printServerState(session, response);
+            if (!session.isJsonOutput() && !response.body().path("state").asText().equals("fenced")) {
+                session.println(
+                        "Check 'belay status' in a few seconds. A VM that can run without a lease needs a second confirmation once %s is fenced."
+                                .formatted(name));
+            }
         });
     }
 

@@ -37,9 +37,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 record ServerResource(
         ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter)
         implements Resource {
-    /** With a lease longer than this, the operator has to repeat a power-off confirmation. */
-    private static final Duration FENCING_TIMEOUT = Duration.ofSeconds(8);
-
     private static final int MAX_NAME_LENGTH = 60;
     private static final String RESTART_VMS_PARAMETER = "restartVms";
 
@@ -110,31 +107,11 @@ record ServerResource(
                             fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals),
                             expectedValue);
                 });
-        boolean needsProof = !server.state().equals("fenced") && hasOnlyCopyOfVm(server);
-        var response = submitConfirmation(request, server);
-        // The first confirmation only fences the server. A VM on its only disk copy also needs the
-        // one that counts as proof, which the server's entity accepts only after that.
-        return needsProof && awaitFenced(name) ? submitConfirmation(request, server) : response;
-    }
-
-    private HttpResponse submitConfirmation(HttpRequest request, NodeInfo server) {
-        boolean isResponding =
-                new NodeLookup(api.reader()).server(server.name().value()).reachable();
         return submit(
                 Caller.of(request),
                 server,
-                new ServerInput.ConfirmOff(incarnation(server), isResponding),
+                new ServerInput.ConfirmOff(incarnation(server), server.reachable()),
                 "Retrying is safe as long as the server is powered off");
-    }
-
-    private boolean hasOnlyCopyOfVm(NodeInfo server) {
-        return api.reader().vms().stream().anyMatch(vm -> OnlyCopy.isOn(vm, server.name()));
-    }
-
-    private boolean awaitFenced(String name) {
-        var nodes = new NodeLookup(api.reader());
-        return HandlerGroup.pollUntil(
-                FENCING_TIMEOUT, () -> nodes.server(name).state().equals("fenced"));
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {

@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.explanation;
 
+import dev.belay.model.ServerName;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.Vm;
@@ -32,8 +33,18 @@ public final class OnlyCopyExplanation {
                                 .formatted(server, pendingChange(state.vm()))
                         : "Last seen on server %s, which is not responding. No other server has up-to-date disks, so the VM must wait for this one."
                                 .formatted(server);
-        return "%s If the server is only cut off, the VM may still be running there. If you are certain that it is powered off, confirm it (if you are wrong, the VM may run twice): belay server confirm-off %s --yes-i-checked."
-                .formatted(situation, server);
+        return "%s If the server is only cut off, the VM may still be running there. %s."
+                .formatted(situation, confirmationAdvice(state, server));
+    }
+
+    /** A confirmation is proof only for a server that is already fenced (safety rule 15). */
+    private static String confirmationAdvice(Present state, ServerName server) {
+        var action =
+                state instanceof FailingOver
+                        ? "confirm that now, even if you did before it was fenced"
+                        : "confirm that twice, first to fence it and again once it is fenced";
+        return "If you are certain that the server is powered off, %s (if you are wrong, the VM may run twice): belay server confirm-off %s --yes-i-checked"
+                .formatted(action, server);
     }
 
     private static String pendingChange(Vm vm) {

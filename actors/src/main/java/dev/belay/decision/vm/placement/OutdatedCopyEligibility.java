@@ -45,7 +45,7 @@ public final class OutdatedCopyEligibility {
                 .map(server ->
                         isAvailable(server, view)
                                 ? runningOn(state, server)
-                                : "VM '%1$s' may still be running on %2$s. Make sure that the server is powered off, and then run 'belay server confirm-off %2$s --yes-i-checked'"
+                                : "VM '%1$s' may still be running on %2$s. Make sure that the server is powered off, and then run 'belay server confirm-off %2$s --yes-i-checked'. If the server was not fenced yet, run that again once it is"
                                         .formatted(state.name(), server));
     }
 
