@@ -14,7 +14,7 @@ main() {
     "$here/../setup/packages.sh"
     staging
     quietly "compiling the watchdog" "$belay_cache/leash.log" \
-      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker,foreign,epoch}.c
+      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker,foreign,epoch,threads}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,punch}.c
     chmod 755 "$belay_staging"
     publish "$belay_staging" "$place"

@@ -1,13 +1,10 @@
 #define _GNU_SOURCE
 #include "foreign.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -19,34 +16,6 @@ int kill_at_exit(pid_t process) {
         if (fcntl(ends[i], F_SETOWN, process) || fcntl(ends[i], F_SETSIG, SIGKILL) || fcntl(ends[i], F_SETFL, O_ASYNC))
             return errno;
     return 0;
-}
-
-static bool thread_stopped(int threads, const char *id) {
-    char path[300], text[128] = "";
-    snprintf(path, sizeof path, "%s/stat", id);
-    int file = openat(threads, path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return errno == ENOENT;
-    char *name_end = read(file, text, sizeof text - 1) > 0 ? strrchr(text, ')') : NULL;
-    close(file);
-    return name_end && name_end[2] == 'T';
-}
-
-bool all_threads_stopped(pid_t process) {
-    static _Alignas(struct dirent64) char entries[4096];
-    char path[32];
-    snprintf(path, sizeof path, "/proc/%d/task", (int)process);
-    int threads = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (threads < 0) return false;
-    bool all = true;
-    ssize_t length;
-    while (all && (length = getdents64(threads, entries, sizeof entries)) > 0)
-        for (ssize_t at = 0; all && at < length;) {
-            struct dirent64 *entry = (struct dirent64 *)(entries + at);
-            all = entry->d_name[0] == '.' || thread_stopped(threads, entry->d_name);
-            at += entry->d_reclen;
-        }
-    close(threads);
-    return all && length == 0;
 }
 
 // From Xen's stable hypercall interface, which needs neither libvirt nor Xen's libraries.

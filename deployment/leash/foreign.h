@@ -8,8 +8,6 @@ enum { LAST_DOMAIN = 0x7fef }; // higher IDs have special meanings, such as dom0
 // Has the kernel kill the process when this one ends, however it ends. Returns 0 or an errno.
 int kill_at_exit(pid_t process);
 
-bool all_threads_stopped(pid_t process);
-
 // Selects the domain for stop_domain. Returns false outside dom0.
 bool guard_domain(int id);
 

@@ -18,6 +18,7 @@
 #include "confine.h"
 #include "epoch.h"
 #include "foreign.h"
+#include "threads.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -44,7 +45,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { CLIENTS = 16, LINE = 256, MOST_FILES = 1024, HELD_POLL_MS = 10 };
+enum { CLIENTS = 16, LINE = 256, MOST_FILES = 1024, PAUSE_POLL_MS = 10 };
 
 static const char usage[] =
     "usage: belay-leash --socket PATH --status PATH --deadline BOOTTIME_NS [--kill-budget MS] [--log PATH]\n"
@@ -67,6 +68,7 @@ static bool pausable;
 static int64_t pause_limit; // zero: a pause may last forever
 static int64_t paused_at;
 static bool still; // PAUSED, and the kernel has said that it stands
+static bool blocked; // PAUSED, and a thread was seen waiting in the kernel with its SIGSTOP pending
 static int strikes; // so often it went on without our word
 static int64_t still_by; // it is killed if it does not stand by then
 static bool favoured; // it has the greatest weight until it stands
@@ -107,9 +109,8 @@ static char *read_file(const char *path, char *text, size_t size) {
 // --- The child ----------------------------------------------------------------------------------------
 
 // Safe against a reused process number: only this process collects the child, and does so last.
-static void signal_child(int signal) {
-    if (held >= 0) syscall(SYS_pidfd_send_signal, held, signal, NULL, 0);
-    else kill(child, signal);
+static bool signal_child(int signal) {
+    return (held >= 0 ? syscall(SYS_pidfd_send_signal, held, signal, NULL, 0) : kill(child, signal)) == 0;
 }
 
 static void kill_child(void) {
@@ -118,8 +119,7 @@ static void kill_child(void) {
     signal_child(SIGKILL);
 }
 
-// A program may wait for its disk, and stands only when that has answered: it is stopped some time before it would
-// have to be killed.
+// Stopping takes a moment, so a pause begins some time before the child would have to be killed.
 static int64_t due(void) {
     return deadline - (pausable ? 3 : 1) * kill_budget;
 }
@@ -148,11 +148,15 @@ static void favour_child(bool favour) {
     favoured = favour;
 }
 
-static void stop_child(void) {
-    still = false;
+static void allow_time_to_stop(void) {
     still_by = now() + kill_budget / 2;
     if (still_by < deadline - kill_budget) still_by = deadline - kill_budget;
     set_timer();
+}
+
+static void stop_child(void) {
+    still = blocked = false;
+    allow_time_to_stop();
     signal_child(SIGSTOP);
     favour_child(true);
 }
@@ -168,8 +172,10 @@ static void hold_still(void) {
     if (still) {
         strikes++;
         stop_child();
-    } else {
-        signal_child(SIGSTOP); // a SIGCONT meanwhile has undone the last one
+    } else if (signal_child(SIGSTOP) && stop_all_threads(child)) { // repeated, because a SIGCONT undoes it
+        // It only waits for a slow disk. Killing it would reboot the guest without canceling that request.
+        blocked = true;
+        allow_time_to_stop();
     }
     if (strikes < 3 && now() < still_by) return;
     kill_child();
@@ -186,7 +192,7 @@ static void begin_pause(void) {
 static void limit_pause(void) {
     bool limited = state == PAUSED && pause_limit;
     // Starting the reader takes time, so it waits until the child has stopped.
-    if (is_superseded(limited && still) || (limited && now() >= paused_at + pause_limit)) {
+    if (is_superseded(limited && (still || blocked)) || (limited && now() >= paused_at + pause_limit)) {
         kill_child();
         state = EXPIRED;
     }
@@ -487,8 +493,8 @@ static void guard(int door, int signals) {
                                         {greets ? lifeline : -1, POLLIN, 0}};
         for (int i = 0; i < CLIENTS; i++) p[4 + i] = (struct pollfd){clients[i].fd, POLLIN, 0};
         p[4 + CLIENTS] = (struct pollfd){held, POLLIN, 0};
-        // Only a parent is notified when a process stops or resumes.
-        if (poll(p, 5 + CLIENTS, held >= 0 && state == PAUSED ? HELD_POLL_MS : -1) < 0) continue;
+        // Only a parent is notified when a process stops or resumes, and nobody when a single thread does.
+        if (poll(p, 5 + CLIENTS, state == PAUSED && (held >= 0 || !still) ? PAUSE_POLL_MS : -1) < 0) continue;
         enforce();
         struct signalfd_siginfo signal;
         while (read(signals, &signal, sizeof signal) == sizeof signal)

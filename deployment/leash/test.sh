@@ -148,6 +148,47 @@ a_starved_one_is_paused_and_not_killed() {
   check "and is" soon ended
 }
 
+a_blocked_child_is_paused_and_not_killed() {
+  # Like a slow disk, vfork blocks the main thread in state D. The second thread stands for a virtual CPU.
+  gcc -pthread -o "$lab/blocked" -x c - <<'C'
+#include <pthread.h>
+#include <unistd.h>
+static void *run(void *unused) { for (;;) usleep(1000); }
+int main(int count, char **arguments) {
+    pthread_t thread;
+    pthread_create(&thread, NULL, run, NULL);
+    if (vfork() == 0) {
+        while (access(arguments[1], F_OK) == 0) usleep(10000);
+        _exit(0);
+    }
+    for (;;) pause();
+}
+C
+  threads_are() { [ "$(cut -d ' ' -f 3 "/proc/$(value child)"/task/*/stat | sort | tr -d '\n')" = "$1" ]; }
+  block_beyond_deadline() { # <command that allows the pause…>
+    touch "$lab/busy"
+    hold 600000 "$lab/blocked" "$lab/busy"
+    check "the main thread blocks" soon threads_are DS
+    check "it may be paused" says ok "$@"
+    due_in 1000
+    check "the deadline passes" soon is_over
+    check "the child is not killed" says "refused: paused" extend "$(from_now 60000)"
+    check "the other thread stops" soon threads_are DT
+  }
+  flags=(--kill-budget 300)
+  block_beyond_deadline pausable
+  rm "$lab/busy"
+  check "the main thread stops when its call returns" soon threads_are TT
+  check "it wakes" says ok wake "$(from_now 60000)"
+  check "both threads resume" soon threads_are SS
+  check "it can be killed" says ok kill
+  block_beyond_deadline pausable-for 600000 1 "$lab/blocked.epoch"
+  echo 2 >"$lab/blocked.epoch"
+  check "a newer epoch kills it while it is blocked" soon recorded expired
+  rm "$lab/busy"
+  flags=()
+}
+
 whoever_lets_it_go_on_is_overruled() {
   hold 60000 sleep 60
   check "it may be paused" says ok pausable
@@ -433,7 +474,7 @@ a_foreign_process_can_be_held() {
 
 for promise in a_foreign_process_can_be_held a_confined_child_obeys_too confinement_allows_only_what_is_granted \
   its_messages_do_not_wait the_deadline_kills what_may_be_paused_is_paused whoever_lets_it_go_on_is_overruled \
-  a_starved_one_is_paused_and_not_killed a_limited_pause_ends a_newer_epoch_ends_a_pause \
+  a_starved_one_is_paused_and_not_killed a_blocked_child_is_paused_and_not_killed a_limited_pause_ends a_newer_epoch_ends_a_pause \
   a_paused_one_dies_with_its_leash it_can_be_paused_long_before_its_deadline what_may_not_be_paused_any_more_is_killed extending_keeps_alive \
   extending_too_late_is_refused losing_the_leash_kills commands_end_it the_end_is_recorded disarmed_it_waits status_is_told starting_badly_is_reported \
   the_group_goes_along nothing_is_inherited the_lifeline_is_refused_when_nothing_is_left; do

@@ -59,8 +59,7 @@ public final class EpochFiles {
         var line = String.format(Locale.ROOT, "%019d\n", replica.epoch().value());
         Files.writeString(file, line, CREATE, WRITE, NOFOLLOW_LINKS);
         // Link the file for the watchdogs only after overwriting it. Until then, it could still
-        // hold a
-        // higher epoch from an earlier cluster.
+        // hold a higher epoch from an earlier cluster.
         if (!Files.isSymbolicLink(replica.epochFileLink())) {
             Files.createSymbolicLink(replica.epochFileLink(), file);
         }
