@@ -178,6 +178,11 @@ public final class ReplicaStateMachine {
             case VmAction.StartSync sync ->
                     ifRunning(
                             state, replicaId, running -> ReplicaPairing.sync(state, running, sync));
+            // Without a lease, each retry would fail, and the last one would kill the guest. The
+            // entity repeats the command.
+            case VmAction.GoSolo _, VmAction.BorrowDisks _
+                    when !context.hasValidLease() && isChangingRole(state) ->
+                    Transition.of(state);
             case VmAction.GoSolo solo ->
                     ifRunning(
                             state,
@@ -305,6 +310,12 @@ public final class ReplicaStateMachine {
                 next.withPhase(new Starting(replicaId, Optional.empty())),
                 new PersistEpochFloor(next.epochFloor()),
                 startCommand);
+    }
+
+    private static boolean isChangingRole(ReplicaState state) {
+        return state.phase() instanceof Running running
+                && (running.role() instanceof ReplicaState.GoingSolo
+                        || running.role() instanceof ReplicaState.BorrowingDisks);
     }
 
     private static boolean isStarting(ReplicaState state, ReplicaId replicaId) {

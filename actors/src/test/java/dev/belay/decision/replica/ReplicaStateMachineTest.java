@@ -487,6 +487,26 @@ class ReplicaStateMachineTest {
     }
 
     @Test
+    void roleChangeIsNotRetriedWithoutLease() {
+        int attempts = ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS;
+        assertKillsOnlyWithLease(
+                new ReplicaState.GoingSolo(BETA_REPLICA, attempts, false),
+                new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        assertKillsOnlyWithLease(
+                new ReplicaState.BorrowingDisks(BETA_REPLICA, attempts, false),
+                new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA));
+    }
+
+    private static void assertKillsOnlyWithLease(ReplicaState.PairRole role, VmAction.ReplicaCommand command) {
+        var state = stateOf(EPOCH_7, runningWithLostPeer(role));
+        var input = new ReplicaInput.CommandReceived(command);
+        var noLease = new ReplicaContext(false, true, Optional.empty());
+        assertThat(ReplicaStateMachine.decide(state, noLease, input).commands()).isEmpty();
+        assertThat(ReplicaStateMachine.decide(state, contextFor(state), input).commands())
+                .contains(new Terminate(ALPHA_REPLICA, true));
+    }
+
+    @Test
     void peerLossDoesNotHideEarlierDiskFailure() {
         var diskFailed = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "I/O error");
         var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat");
