@@ -60,6 +60,12 @@ class NoNeedlessRebootRuleTest {
         assertThat(check(valid)).isEmpty();
     }
 
+    @Test
+    void refusedDiskFaultIsNoCause() {
+        var history = reboot("RESTART") + fault(101, 109, "disk-error on=alpha");
+        assertOnlyFirstViolates(history + "102 chaos refused id=101 text=busy\n", history);
+    }
+
     @ParameterizedTest
     @CsvSource({
         "RESTART, power on=bravo, power on=alpha",
