@@ -37,21 +37,26 @@ public final class MirrorMonitor {
 
     /**
      * Applies if the mirror holds the only valid disks. The limit is higher because a false alarm
-     * would then restart the guest.
+     * would then restart the guest. By default, it exceeds the 15 s that a hung node process gets,
+     * during which its storage daemons are paused.
      */
-    private static final int MAX_UNANSWERED_FOR_ONLY_COPY = 10 * MAX_UNANSWERED;
+    private static final int MAX_UNANSWERED_FOR_ONLY_COPY = 20 * MAX_UNANSWERED;
 
     private final PairAddress mirrorAddress;
     private final Duration timeout;
     private final LongPredicate hadQuorumContactSince;
     private final Duration probeInterval;
 
+    private final boolean mirrorHoldsOnlyValidCopy;
     private final int maxUnanswered;
     private final BlockingQueue<ProbeResult> results = new LinkedBlockingQueue<>();
     private long startedProbes;
 
     /** The value of {@link #startedProbes} when the last greeting arrived. */
     private long probesAtLastGreeting;
+
+    /** Probes up to this number do not count, because there was no quorum. */
+    private long lastExcusedProbe;
 
     private long silentSinceNanos;
 
@@ -72,6 +77,7 @@ public final class MirrorMonitor {
         this.mirrorAddress = mirrorAddress;
         this.timeout = timeout;
         this.hadQuorumContactSince = hadQuorumContactSince;
+        this.mirrorHoldsOnlyValidCopy = mirrorHoldsOnlyValidCopy;
         this.maxUnanswered =
                 mirrorHoldsOnlyValidCopy ? MAX_UNANSWERED_FOR_ONLY_COPY : MAX_UNANSWERED;
         this.probeInterval = timeout.dividedBy(MAX_UNANSWERED);
@@ -127,7 +133,11 @@ public final class MirrorMonitor {
         if (ConnectErrors.isRefused(failure)) {
             return Optional.of("its storage daemon is refusing connections");
         }
-        long unanswered = startedProbes - probesAtLastGreeting;
+        if (mirrorHoldsOnlyValidCopy && !hadQuorumContactSince.test(silentSinceNanos)) {
+            // After a switch outage, the mirror's server may resume later than this one.
+            lastExcusedProbe = startedProbes;
+        }
+        long unanswered = startedProbes - Math.max(probesAtLastGreeting, lastExcusedProbe);
         if (result.number() <= probesAtLastGreeting
                 || unanswered < maxUnanswered
                 || !hadQuorumContactSince.test(silentSinceNanos)) {

@@ -29,6 +29,9 @@ final class DiskBorrowing {
     /** A guest on the fast path is restarted if its local disk stalls for longer than this. */
     private static final Duration STUCK_TIMEOUT = Duration.ofSeconds(15);
 
+    /** Long enough to tell a slow disk from a hung one. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
     private final Replica replica;
     private final PairMember member;
     private final PairQmp qmp;
@@ -61,7 +64,7 @@ final class DiskBorrowing {
                     && e.kind() != QmpException.Kind.REFUSED
                     && replica.isRunning()
                     && !replica.watchdogs().isPaused()
-                    && !diskCopies.canWrite(Duration.ofSeconds(1))) {
+                    && !diskCopies.canWrite(PROBE_TIMEOUT)) {
                 replica.abandonStuckQemu();
             }
             throw e;

@@ -1,5 +1,7 @@
 package dev.belay.qemu.mirror;
 
+import java.util.concurrent.atomic.AtomicReference;
+import dev.belay.os.TimeMark;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -129,6 +131,29 @@ class MirrorMonitorTest {
                     .contains("has not responded");
             assertThat(quorumChecks).hasValue(4);
         }
+    }
+
+    @Test
+    void onlyValidCopyGetsItsWholeTimeoutAfterQuorumReturns() throws IOException {
+        var timeout = Duration.ofMillis(40);
+        var allowance = timeout.multipliedBy(20);
+        var quorumReturns = TimeMark.after(allowance);
+        var lastCheckWithoutQuorum = new AtomicReference<>(TimeMark.now());
+        try (var silentListener = new ServerSocket(0, 500, InetAddress.getLoopbackAddress())) {
+            new MirrorMonitor(
+                            PairAddress.forMirror("127.0.0.1", silentListener.getLocalPort()),
+                            timeout,
+                            _ -> {
+                                boolean hasQuorum = quorumReturns.hasPassed();
+                                if (!hasQuorum) {
+                                    lastCheckWithoutQuorum.set(TimeMark.now());
+                                }
+                                return hasQuorum;
+                            },
+                            true)
+                    .run(() -> false, reason -> assertThat(reason).contains("800 ms"));
+        }
+        assertThat(lastCheckWithoutQuorum.get().elapsed()).isGreaterThan(allowance.minus(timeout));
     }
 
     @Test
