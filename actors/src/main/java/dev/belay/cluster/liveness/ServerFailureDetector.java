@@ -1,5 +1,6 @@
 package dev.belay.cluster.liveness;
 
+import dev.belay.decision.server.ReconnectGrace;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.ClusterModel;
@@ -132,6 +133,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private final BooleanSupplier hasQuorum;
     private final ReconnectingServers reconnectingServers;
     private boolean selfDownedPublished;
+    private ReconnectGrace reconnectGrace = ReconnectGrace.NONE;
 
     /**
      * Creates the actor's behavior.
@@ -303,6 +305,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             updateLiveness(
                     name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
         }
+        reconnectGrace = reconnectGrace.update(isSelfIsolated(), now().monotonic());
         nodeDirectory.servers().forEach(server -> notifyIfLost(server.name()));
     }
 
@@ -402,7 +405,9 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     private void notifyIfLost(ServerName server) {
         var listener = listeners.get(server);
-        if (listener != null && (isSuspect(server) || !isSelfIsolated())) {
+        boolean mayBeNetworkOutage =
+                isSelfIsolated() || reconnectGrace.isActive(now().monotonic(), massFailureWindow);
+        if (listener != null && (isSuspect(server) || !mayBeNetworkOutage)) {
             detectLoss(server)
                     .ifPresent(notification -> {
                         serversWatchedForResponse.add(server);
