@@ -240,6 +240,8 @@ final class ReplicaReattacher {
      * process may have died while switching the guest to those disks.
      */
     private void resumeOnMirrorDisks(PairMember member) {
+        member.awaitEndOfPause(() -> {});
+        member.awaitQemuConnection();
         try {
             context.workQueue()
                     .runVoidExclusively(member.replica().replicaId().vm(), member::borrowDisks);

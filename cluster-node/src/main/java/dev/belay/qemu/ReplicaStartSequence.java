@@ -438,6 +438,8 @@ final class ReplicaStartSequence {
             createMutedTaps(false);
             throwIfAborted.run();
             var qmp = launchTargetQemu(Map.of());
+            // Once the memory is sent, only this QEMU may resume the guest (safety rule 24).
+            replica.watchdogs().enablePausing(settings.sharedDiskPause());
             return new MigrationTarget(
                             settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
                     .listen();

@@ -62,6 +62,7 @@ final class SoloTransition {
             requireCanTakeOver(member);
         }
         member.beginLeavingPair();
+        member.awaitQemuConnection();
         GuestPriority.boost(replica);
         try {
             return goSolo(member, loser);

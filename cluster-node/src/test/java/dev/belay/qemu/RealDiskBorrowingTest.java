@@ -1,5 +1,9 @@
 package dev.belay.qemu;
 
+import java.nio.file.Path;
+import java.nio.file.Files;
+import dev.belay.os.BootClock;
+import dev.belay.os.TimeMark;
 import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -159,6 +163,38 @@ class RealDiskBorrowingTest {
                                 PairPurpose.MIRROR,
                                 lab.spec(),
                                 DiskHistory.HAS_RUN));
+    }
+
+    @Test
+    void migrationTargetSurvivesExpiredLeaseAndLateGrants() throws Exception {
+        startMirrored();
+        borrowMirrorDisks();
+        var address = prepareMigrationTarget();
+        sendKeepAlive();
+        awaitResult(lab.a.hypervisor().pairs().sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
+        var target = lab.replicaProcess(lab.b, 2, Role.QEMU);
+        var waiter = Awaitility.await().atMost(Duration.ofMinutes(1)).failFast(() -> !target.isAlive());
+
+        lab.b.stopRenewingLease();
+        waiter.until(() -> isStopped(target));
+        // These grants are nearly used up when they arrive, for longer than a resume may take.
+        var congestionEnds = TimeMark.after(Duration.ofSeconds(7));
+        waiter.until(() -> {
+            lab.b.hypervisor().replicas().extendDeadline(
+                    lab.replicaId(2).incarnation(), BootClock.nanos() + Duration.ofMillis(800).toNanos());
+            return congestionEnds.hasPassed();
+        });
+        lab.b.resumeRenewingLease();
+        waiter.until(() -> !isStopped(target));
+
+        awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            diskClient.awaitMoreReplies(10);
+        }
+    }
+
+    private static boolean isStopped(ProcessHandle process) throws IOException {
+        return Files.readString(Path.of("/proc/" + process.pid() + "/status")).contains("State:\tT");
     }
 
     @Test

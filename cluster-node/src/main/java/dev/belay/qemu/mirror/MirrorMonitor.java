@@ -42,6 +42,8 @@ public final class MirrorMonitor {
      */
     private static final int MAX_UNANSWERED_FOR_ONLY_COPY = 20 * MAX_UNANSWERED;
 
+    private static final Duration MAX_CONTACT_AGE = Duration.ofSeconds(10);
+
     private final PairAddress mirrorAddress;
     private final Duration timeout;
     private final LongPredicate hadQuorumContactSince;
@@ -133,7 +135,7 @@ public final class MirrorMonitor {
         if (ConnectErrors.isRefused(failure)) {
             return Optional.of("its storage daemon is refusing connections");
         }
-        if (mirrorHoldsOnlyValidCopy && !hadQuorumContactSince.test(silentSinceNanos)) {
+        if (mirrorHoldsOnlyValidCopy && !hasRecentQuorumContact()) {
             // After a switch outage, the mirror's server may resume later than this one.
             lastExcusedProbe = startedProbes;
         }
@@ -148,6 +150,12 @@ public final class MirrorMonitor {
                         .formatted(
                                 probeInterval.multipliedBy(maxUnanswered).toMillis(),
                                 failure.getMessage()));
+    }
+
+    /** The quorum can be lost a moment after the mirror, so one early contact is not enough. */
+    private boolean hasRecentQuorumContact() {
+        return hadQuorumContactSince.test(silentSinceNanos)
+                && hadQuorumContactSince.test(System.nanoTime() - MAX_CONTACT_AGE.toNanos());
     }
 
     private void awaitGreeting() throws IOException {

@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.os.Await;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
@@ -61,11 +62,10 @@ public final class DiskBorrowerMigration {
                             context)
                     .run();
         } catch (RuntimeException e) {
-            MigrationCanceler.cancelAndWait(qmp);
-            if (isMigrated(qmp)) {
+            member.awaitEndOfPause(throwIfAborted);
+            if (!cancelAndResume(member)) {
                 return List.of();
             }
-            resumeAfterFailure();
             throw new HypervisorException(
                     member.replica().replicaId()
                             + " could not be migrated to its mirror "
@@ -83,10 +83,15 @@ public final class DiskBorrowerMigration {
     }
 
     /**
-     * Resumes the local guest. For a VM adopted from libvirt, this first removes the {@code
-     * ResumeGuard}, which blocks resume commands during a migration.
+     * Cancels any migration and resumes the local guest. Returns false if the guest has already
+     * migrated.
      */
-    private void resumeAfterFailure() {
+    private static boolean cancelAndResume(PairMember member) {
+        var qmp = member.qmp();
+        MigrationCanceler.cancelAndWait(qmp);
+        if (isMigrated(qmp)) {
+            return false;
+        }
         if (member.replica().spec().adopted().isPresent()) {
             new ResumeGuard(qmp).allowResumeOnMigrationSource();
         }
@@ -95,22 +100,21 @@ public final class DiskBorrowerMigration {
         if (!qmp.runState().equals("running")) {
             qmp.tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
         }
+        return true;
     }
 
     /**
-     * Resumes a guest that was paused by a disk failure. Throws if the guest has already migrated.
+     * Resumes a guest that was paused by a disk failure, or by a migration that an earlier node
+     * process began. Throws if the guest has already migrated.
      */
     static void resume(PairMember member) {
-        if (isMigrated(member.qmp())) {
+        if (!cancelAndResume(member)) {
             throw new HypervisorException(
                     member.replica().replicaId()
                             + " has already been migrated to "
                             + member.state().peer()
                             + ".",
                     true);
-        }
-        if (!member.qmp().runState().equals("running")) {
-            member.qmp().tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
         }
     }
 }

@@ -53,9 +53,7 @@ final class DiskBorrowing {
     /** Performs the switch. This method can be retried after a failure. */
     void switchToMirror(DiskCopyFiles diskCopies) throws IOException {
         boolean usesFastPath = manifest.spec().usesFastPath();
-        // If Belay has just restarted, it may not be connected to QEMU yet. The wait is limited,
-        // because a stuck QEMU never accepts the connection.
-        boolean _ = Await.until(STUCK_TIMEOUT, () -> !usesFastPath || replica.qmp() != null);
+        member.awaitQemuConnection();
         try {
             switchAllDisks();
         } catch (QmpException e) {

@@ -56,6 +56,8 @@ public final class PairMember {
      */
     private static final Duration COORDINATOR_TIMEOUT = Duration.ofSeconds(5);
 
+    private static final Duration RECONNECT_TIMEOUT = Duration.ofSeconds(15);
+
     private final Replica replica;
     private final PairQmp qmp;
     private final DiskCopyFiles diskCopies;
@@ -73,6 +75,7 @@ public final class PairMember {
     private final Ipv6HoldFilter ipv6HoldFilter;
     private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
     private volatile PairState state;
+    private volatile boolean hasBegunBorrowing;
     private volatile boolean diskStalled;
 
     /**
@@ -331,6 +334,24 @@ public final class PairMember {
         return state.keepAliveDeadline() > BootClock.nanos();
     }
 
+    /**
+     * Waits until a restarted node process has reconnected to QEMU. The wait is limited, because a
+     * stuck QEMU never accepts the connection.
+     */
+    public void awaitQemuConnection() {
+        boolean _ = Await.until(RECONNECT_TIMEOUT, () -> replica.qmp() != null || !replica.isRunning());
+    }
+
+    /** Waits while the watchdog keeps QEMU paused, because QEMU then answers no command. */
+    public void awaitEndOfPause(Runnable throwIfAborted) {
+        while (replica.watchdogs().isPaused()
+                && replica.isRunning()
+                && !replica.isDetached()
+                && Await.sleepMillis(100)) {
+            throwIfAborted.run();
+        }
+    }
+
     /** Forces a checkpoint and blocks until it completes. Throws on timeout. */
     public void forceCheckpoint() {
         if (state.stage() != PairState.Stage.LOCKSTEP_PRIMARY || peerLossHandler.isLeavingPair()) {
@@ -346,10 +367,17 @@ public final class PairMember {
      */
     public void borrowDisks() throws IOException {
         if (state.stage() == PairState.Stage.MIRRORED) {
-            new DiskBorrowing(this).switchToMirror(diskCopies);
-            peerLossHandler.clearLoss();
-            monitor.start();
-            replica.setPairRole(new PairRole.DiskBorrower(state.peer()), eventHandler);
+            hasBegunBorrowing = true;
+            try {
+                new DiskBorrowing(this).switchToMirror(diskCopies);
+            } finally {
+                // The last steps can fail after the switch, and a retry only resumes the guest.
+                if (isBorrowingMirrorDisks()) {
+                    peerLossHandler.clearLoss();
+                    monitor.start();
+                    replica.setPairRole(new PairRole.DiskBorrower(state.peer()), eventHandler);
+                }
+            }
         } else if (isBorrowingMirrorDisks()) {
             DiskBorrowerMigration.resume(this);
         } else {
@@ -364,6 +392,11 @@ public final class PairMember {
      */
     public void setSecondaryAddress(PairAddress address) throws IOException {
         setState(new PairState(state.stage(), state.peer(), address));
+    }
+
+    /** Returns whether reporting the mirror as lost would restart the guest. */
+    boolean dependsOnMirror() {
+        return hasBegunBorrowing || isBorrowingMirrorDisks();
     }
 
     public boolean isBorrowingMirrorDisks() {

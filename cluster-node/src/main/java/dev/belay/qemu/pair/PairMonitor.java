@@ -293,7 +293,7 @@ final class PairMonitor {
                         () ->
                                 member.peerLossHandler().isLeavingPair()
                                         || !member.replica().isConsideredRunning()
-                                        || member.isBorrowingMirrorDisks() != isBorrowingDisks,
+                                        || member.dependsOnMirror() != isBorrowingDisks,
                         this::onMirrorLost);
     }
 

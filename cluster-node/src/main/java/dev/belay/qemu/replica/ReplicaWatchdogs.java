@@ -34,6 +34,9 @@ public final class ReplicaWatchdogs {
      */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
+    /** A watchdog needs four kill budgets to resume its process. This is five default ones. */
+    private static final long MIN_RESUME_LEASE_NANOS = 1_250_000_000L;
+
     /** How much later than this server another one may get its lease back after a common outage. */
     private static final Duration PEER_RESUME_GRACE = Duration.ofSeconds(2);
 
@@ -232,7 +235,11 @@ public final class ReplicaWatchdogs {
      */
     private void resume(long deadline) {
         long requestedAt = resumeRequestedAt;
-        if (requestedAt == 0) {
+        // On a congested link, grants can arrive too late to resume the replica, or to keep it
+        // running until the next one. Neither means that a watchdog has failed.
+        if (requestedAt == 0
+                || deadline - BootClock.nanos() < MIN_RESUME_LEASE_NANOS
+                || wasLastResumeAccepted()) {
             resumeRequestedAt = System.nanoTime();
         } else if (System.nanoTime() - requestedAt > RESUME_TIMEOUT_NANOS) {
             log.error("{} did not resume after being paused; killing it", replica.replicaId());
@@ -242,13 +249,17 @@ public final class ReplicaWatchdogs {
         activeWatchdogs().forEach(watchdog -> watchdog.wake(deadline));
     }
 
+    /** A watchdog that has killed its process accepts no deadline. */
+    private boolean wasLastResumeAccepted() {
+        long deadline = unconfirmedResumeDeadline;
+        return deadline != 0
+                && activeWatchdogs().stream()
+                        .allMatch(watchdog -> watchdog.hasAcceptedDeadline(deadline));
+    }
+
     private void completePendingResume() {
         resumeRequestedAt = 0;
-        long deadline = unconfirmedResumeDeadline;
-        // A watchdog that has killed its process accepts no deadline.
-        if (deadline != 0
-                && activeWatchdogs().stream()
-                        .allMatch(watchdog -> watchdog.hasAcceptedDeadline(deadline))) {
+        if (wasLastResumeAccepted()) {
             log.info(
                     "{} resumed after being paused while its server had no lease",
                     replica.replicaId());
