@@ -66,12 +66,17 @@ class SharedDiskPauseTest {
 
     @Test
     void switchOutageRebootsNothing() {
+        var server = cluster.serverOf(PLAIN);
         var bootIds = bootIds();
 
         lab.powerOffSwitch();
         await().during(Duration.ofSeconds(40)).atMost(TIMEOUT).until(this::areAllPaused);
         lab.nodes().forEach(node -> assertThat(protectedVms(node)).isEmpty());
+        // The port of the VMs' server comes up last.
+        lab.cutNetwork(server, Lab.Direction.BOTH);
         lab.powerOnSwitch();
+        await().during(Duration.ofSeconds(7)).atMost(TIMEOUT).until(this::areAllPaused);
+        lab.healNetwork(server);
 
         awaitProtected();
         assertThat(bootIds()).isEqualTo(bootIds);
