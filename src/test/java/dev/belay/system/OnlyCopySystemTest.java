@@ -110,7 +110,7 @@ class OnlyCopySystemTest {
     }
 
     @Test
-    void oneConfirmationReleasesVmOfDeadServer() {
+    void secondConfirmationReleasesVmOfDeadServer() {
         lab.createVm(TestVm.of("stranded").withDisk(TestVm.Disk.LOCAL).withoutGuest());
         cluster.awaitRunning("stranded");
         var server = cluster.serverOf("stranded");
