@@ -320,6 +320,25 @@ class LockstepTest {
                 lockstepVm::switchOver, cluster.otherServer(primary));
     }
 
+    @Test
+    void primaryIsMutedBeforeTakeoverWhenItsNodeProcessHangs() {
+        var primary = lockstepVm.primary();
+        lockstepVm.assertUninterruptedWithWrites(() -> hangNodeProcessUntilTakeover(primary), cluster.otherServer(primary));
+    }
+
+    private static void hangNodeProcessUntilTakeover(String primary) {
+        try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> splitBrainMonitor.sampleCount() > 0);
+            LAB.lab().pauseNodeProcess(primary);
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> LAB.lab().unblockedTaps(primary).isEmpty()
+                            && !LAB.lab().unblockedTaps(cluster.otherServer(primary)).isEmpty());
+            splitBrainMonitor.assertNoViolation();
+        } finally {
+            LAB.lab().resume(primary);
+        }
+    }
+
     /** Opens the secondary's packet filter manually, to simulate both replicas continuing alone. */
     @Test
     void monitorDetectsWhenBothPacketFiltersAreOpen() {

@@ -272,7 +272,7 @@ public final class NodeSettings {
                         duration("lockstep.checkpoint-delay"),
                         checkpointDelayBounds(),
                         duration("lockstep.latency-budget"),
-                        mirrorHeartbeatTimeout(),
+                        mirrorHeartbeatTimeout(), lockstepHeartbeatTimeout(),
                         preflightCacheDir()),
                 new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()));
     }

@@ -21,7 +21,7 @@ public final class SettingsWithoutQemu {
                                 PairSettings.DEFAULT.checkpointDelay(),
                                 PairSettings.DEFAULT.checkpointDelayBounds(),
                                 PairSettings.DEFAULT.latencyBudget(),
-                                PairSettings.DEFAULT.mirrorTimeout(),
+                                PairSettings.DEFAULT.mirrorTimeout(), PairSettings.DEFAULT.heartbeatTimeout(),
                                 selfTestDir))
                 .build();
     }

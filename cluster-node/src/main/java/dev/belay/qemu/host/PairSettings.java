@@ -27,6 +27,7 @@ import java.util.Optional;
  * @param stallTimeout how long a sync may make no progress before it is aborted
  * @param mirrorTimeout how long the peer's storage daemon may take to respond if only the disks are
  *     mirrored. The guest's writes block in the meantime.
+ * @param heartbeatTimeout how long a lockstep peer may be silent before failover
  * @param peerFlushInterval how often a primary flushes its peer's disks while the guest is writing
  * @param selfTestResultsDir the directory that records which QEMU builds passed the lockstep
  *     self-test, or empty to trust every build
@@ -41,6 +42,7 @@ public record PairSettings(
         Duration finalPauseTimeout,
         Duration stallTimeout,
         Duration mirrorTimeout,
+        Duration heartbeatTimeout,
         Duration peerFlushInterval,
         Optional<Path> selfTestResultsDir) {
     public static final PairSettings DEFAULT =
@@ -53,6 +55,7 @@ public record PairSettings(
                     Duration.ofSeconds(5),
                     Duration.ofSeconds(15),
                     Duration.ofSeconds(1),
+                    Duration.ofMillis(400),
                     Duration.ofSeconds(5),
                     Optional.empty());
 
@@ -61,7 +64,7 @@ public record PairSettings(
                     Duration.ofMillis(100),
                     DEFAULT.checkpointDelayBounds(),
                     DEFAULT.latencyBudget(),
-                    DEFAULT.mirrorTimeout(),
+                    DEFAULT.mirrorTimeout(), DEFAULT.heartbeatTimeout(),
                     Optional.empty());
 
     public Duration latencyBudgetFor(VmSpec spec) {
@@ -78,6 +81,7 @@ public record PairSettings(
             CheckpointDelayPolicy.Bounds checkpointDelayBounds,
             Duration latencyBudget,
             Duration mirrorTimeout,
+            Duration heartbeatTimeout,
             Optional<Path> selfTestResultsDir) {
         return new PairSettings(
                 checkpointDelay,
@@ -88,6 +92,7 @@ public record PairSettings(
                 DEFAULT.finalPauseTimeout(),
                 DEFAULT.stallTimeout(),
                 mirrorTimeout,
+                heartbeatTimeout,
                 DEFAULT.peerFlushInterval(),
                 selfTestResultsDir);
     }

@@ -209,16 +209,16 @@ public final class PacketFilter {
     }
 
     /**
-     * Arranges for the taps to close as soon as this process exits, rather than when the lease
+     * Arranges for the taps to close as soon as this process exits or hangs, rather than when the lease
      * expires. This applies until {@link #cancelCloseTapsAtExit} is called or the guest terminates.
      */
-    public void closeTapsAtExit(Collection<String> taps) {
+    public void closeTapsAtExit(Collection<String> taps, Duration hangTimeout) {
         cancelCloseTapsAtExit(taps);
         if (taps.isEmpty()) {
             return;
         }
         try {
-            var exitHook = PacketFilterExitHook.install(table, taps);
+            var exitHook = PacketFilterExitHook.install(table, taps, hangTimeout);
             taps.forEach(tap -> exitHooks.put(tap, exitHook));
         } catch (IOException e) {
             log.warn(

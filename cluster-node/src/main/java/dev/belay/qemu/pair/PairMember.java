@@ -67,6 +67,7 @@ public final class PairMember {
     private final CheckpointTuner checkpointTuner;
     private final Takeover takeover;
     private final Duration sharedDiskPause;
+    private final Duration heartbeatTimeout;
     private final PairMonitor monitor;
     private final GuestDelayMonitor delayMonitor;
     private final PairVouching vouching;
@@ -98,6 +99,7 @@ public final class PairMember {
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.diskCopies = diskCopies;
         this.sharedDiskPause = settings.sharedDiskPause();
+        this.heartbeatTimeout = settings.pairs().heartbeatTimeout();
         this.packetFilter = packetFilter;
         this.listener = listener;
         this.state = state;
@@ -240,7 +242,7 @@ public final class PairMember {
     }
 
     /**
-     * Arranges for a lockstep primary's network output to be blocked when this JVM exits, because
+     * Arranges for a lockstep primary's network output to be blocked when this JVM exits or hangs, because
      * the secondary then takes over. Lockstep does not hold back ARP packets, so an unblocked
      * primary would keep attracting client traffic (safety rule 23).
      */
@@ -248,7 +250,8 @@ public final class PairMember {
         synchronized (transitionLock) {
             if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
                     && !peerLossHandler.isLeavingPair()) {
-                packetFilter.closeTapsAtExit(replica.taps());
+                // The output must be blocked before the secondary's own timeout has passed.
+                packetFilter.closeTapsAtExit(replica.taps(), heartbeatTimeout.multipliedBy(3).dividedBy(4));
             }
         }
     }
