@@ -69,10 +69,18 @@ final class PacketFilterExitHook {
         }
     }
 
-    /** Lockstep can survive a brief hang. The next lease grant then reopens the taps. */
+    /** Lockstep can survive a brief hang. The next renewal then reopens the taps. */
     private synchronized Process restartIfTriggered() throws IOException {
         if (!canceled && !nft.isAlive()) {
-            nft = tool.spawn();
+            if (nft.exitValue() == 0) {
+                log.warn("A lockstep primary's output was blocked, because this process stalled");
+                nft = tool.spawn();
+            } else {
+                log.warn(
+                        "nft exited with status {}, so the packet filter will stay open until the lease expires if this process fails",
+                        nft.exitValue());
+                canceled = true;
+            }
         }
         return nft;
     }

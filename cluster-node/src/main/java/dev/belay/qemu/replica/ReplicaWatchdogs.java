@@ -34,8 +34,8 @@ public final class ReplicaWatchdogs {
      */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
-    /** A watchdog needs four kill budgets to resume its process. This is five default ones. */
-    private static final long MIN_RESUME_LEASE_NANOS = 1_250_000_000L;
+    /** A watchdog needs four kill budgets to resume its process. The fifth allows for delay. */
+    private static final int MIN_KILL_BUDGETS_TO_RESUME = 5;
 
     /** How much later than this server another one may get its lease back after a common outage. */
     private static final Duration PEER_RESUME_GRACE = Duration.ofSeconds(2);
@@ -195,7 +195,7 @@ public final class ReplicaWatchdogs {
      *
      * @param beforeResume called just before a paused replica is resumed
      */
-    public void onLeaseGranted(long deadline, Runnable beforeResume) {
+    public void onLeaseGranted(long deadline, Duration killBudget, Runnable beforeResume) {
         if (replica.hasTerminated()) {
             return;
         }
@@ -211,7 +211,7 @@ public final class ReplicaWatchdogs {
         lastGrantAt = now;
         if (isPaused()) {
             beforeResume.run();
-            resume(deadline);
+            resume(deadline, killBudget);
         } else {
             completePendingResume();
             extendDeadline(deadline);
@@ -233,12 +233,12 @@ public final class ReplicaWatchdogs {
      * Resumes the replica. If it stays paused for too long, it is killed so that the VM is
      * restarted.
      */
-    private void resume(long deadline) {
+    private void resume(long deadline, Duration killBudget) {
         long requestedAt = resumeRequestedAt;
         // On a congested link, grants can arrive too late to resume the replica, or to keep it
         // running until the next one. Neither means that a watchdog has failed.
         if (requestedAt == 0
-                || deadline - BootClock.nanos() < MIN_RESUME_LEASE_NANOS
+                || deadline - BootClock.nanos() < MIN_KILL_BUDGETS_TO_RESUME * killBudget.toNanos()
                 || wasLastResumeAccepted()) {
             resumeRequestedAt = System.nanoTime();
         } else if (System.nanoTime() - requestedAt > RESUME_TIMEOUT_NANOS) {

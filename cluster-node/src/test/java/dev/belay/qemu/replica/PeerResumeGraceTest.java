@@ -18,7 +18,7 @@ class PeerResumeGraceTest {
             var watchdogs = new RunningReplicaFixture(dir).createReplica(qemu.pid()).watchdogs();
             long start = System.nanoTime();
 
-            watchdogs.onLeaseGranted(Long.MAX_VALUE, () -> {});
+            watchdogs.onLeaseGranted(Long.MAX_VALUE, Duration.ZERO, () -> {});
 
             await().atMost(Duration.ofMinutes(1))
                     .until(() -> watchdogs.wasLeaseGrantedSince(start));
