@@ -16,6 +16,7 @@
   <logger name="org.apache.ratis" level="${belay.log.ratis:-ERROR}"/>
   <!-- Logs every closed connection at ERROR, with a stack trace. -->
   <logger name="org.apache.ratis.grpc.client" level="OFF"/>
+  <logger name="org.apache.pekko.event.slf4j.Slf4jLogger" level="WARN"/>
   <logger name="org.apache.pekko.remote" level="WARN"/>
   <logger name="org.apache.pekko.cluster.sharding" level="ERROR"/>
   <logger name="org.apache.pekko.cluster.Cluster" level="INFO"/>

@@ -768,7 +768,7 @@ class CliTest {
         assertThat(err()).contains("'alpha' is responding");
         node.cluster.isAlphaReachable = false;
         assertThat(belay("server confirm-off alpha --yes-i-checked")).isZero();
-        assertThat(out()).contains("as soon as fencing is confirmed", "second confirmation");
+        assertThat(out()).contains("as soon as fencing is complete", "second confirmation");
     }
 
     @Test

@@ -57,9 +57,7 @@ public final class ServerExplanation {
         return "The lockstep pair is unreachable but may still be running the VM, and no other server has its disks, so neither server is fenced. The VM recovers when they return. If you are certain that one is powered off, run: belay server confirm-off <server> --yes-i-checked";
     }
 
-    /** Explains why an unresponsive server is not fenced, and how to give up on it. */
-    public static String futileFencingMessage(ServerName server) {
-        return "It is not fenced, because its VMs may still be running there and no responding server has their up-to-date disks. If you are certain that it is powered off, have it fenced: belay server confirm-off %s --yes-i-checked"
-                .formatted(server);
+    public static String futileFencingMessage() {
+        return "It is not fenced, because its VMs may still be running there and no responding server has their up-to-date disks";
     }
 }

@@ -53,7 +53,7 @@ public final class StatusCommands {
                 out.println(concern.path("title").asText());
                 printField(out, "Why", concern.path("why").asText());
                 printField(out, "What to do", concern.path("todo").asText());
-                printField(out, "Down", TextTable.joinWithCommas(concern.path("down")));
+                printField(out, "Down or unknown", TextTable.joinWithCommas(concern.path("down")));
                 printField(
                         out,
                         "Not protected",

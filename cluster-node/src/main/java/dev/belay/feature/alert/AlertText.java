@@ -64,7 +64,7 @@ final class AlertText {
                                 labeled(
                                         "What to do",
                                         PlainText.maskControlCharacters(concern.remedy())),
-                                labeled("Down", formatNames(concern.downVms())),
+                                labeled("Down or unknown", formatNames(concern.downVms())),
                                 labeled("Not protected", formatNames(concern.unprotectedVms())))
                         .filter(line -> !line.isEmpty())
                         .collect(joining("\n"));

@@ -185,7 +185,7 @@ public record NodeView(
         if (!node.role().equals("server")) {
             return node.reachable()
                     ? "The witness provides a quorum vote and runs no VMs."
-                    : "The witness is not responding. VMs keep running, but if it is down, one more node failure may pause them all.";
+                    : "The witness is not responding. Without its vote, the failure of another node can cost the quorum and pause VMs.";
         }
         return describeServerState(node, node.server().orElse(new Unknown()), disarmPeriod)
                 + node.server()
@@ -215,7 +215,7 @@ public record NodeView(
                             + ".";
             case Live _ when node.state().equals("out-of-reach") ->
                     "The server is not responding to this node. "
-                            + ServerExplanation.futileFencingMessage(node.name())
+                            + ServerExplanation.futileFencingMessage()
                             + ".";
             case Live _ ->
                     "The server is not responding to this node. "
@@ -229,7 +229,7 @@ public record NodeView(
             case Suspect _ ->
                     "The server is not responding. If it reconnects in time, its VMs keep running. Otherwise it will be fenced and its VMs will fail over where possible.";
             case Fencing fencing ->
-                    "The server is down and its lease is no longer being renewed. Its VMs will fail over as soon as fencing is confirmed."
+                    "The server is down and its lease is no longer being renewed. VMs that can run elsewhere will fail over as soon as fencing is complete."
                             + fencing.agentFailure()
                                     .map(reason -> " Its fence agent failed: " + reason)
                                     .orElse("");

@@ -36,6 +36,12 @@ class OptionInsertingWriterTest {
                 .isEqualTo("See: belay events --lab x web");
     }
 
+    @Test
+    void leavesOfflineCommandsUnchanged() {
+        var text = "Use belay cluster set-address, or belay cluster recover";
+        assertThat(render(text, " --lab x", false)).isEqualTo(text);
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"status", "what-if", "drill", "image", "cluster", "alert"})
     void insertsOptionsAfterCommandName(String command) {

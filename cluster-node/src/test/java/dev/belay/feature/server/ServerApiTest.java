@@ -155,7 +155,7 @@ class ServerApiTest {
 
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().path("explanation").asText())
-                .contains("as soon as fencing is confirmed");
+                .contains("as soon as fencing is complete");
         assertThat(node.cluster.alphaState).isInstanceOf(ServerState.Fencing.class);
     }
 
