@@ -323,7 +323,8 @@ class LockstepTest {
     @Test
     void primaryIsMutedBeforeTakeoverWhenItsNodeProcessHangs() {
         var primary = lockstepVm.primary();
-        lockstepVm.assertUninterruptedWithWrites(() -> hangNodeProcessUntilTakeover(primary), cluster.otherServer(primary));
+        lockstepVm.assertUninterruptedWithWrites(
+                () -> hangNodeProcessUntilTakeover(primary), cluster.otherServer(primary));
     }
 
     private static void hangNodeProcessUntilTakeover(String primary) {
@@ -331,8 +332,11 @@ class LockstepTest {
             await().atMost(ClusterDriver.TIMEOUT).until(() -> splitBrainMonitor.sampleCount() > 0);
             LAB.lab().pauseNodeProcess(primary);
             await().atMost(ClusterDriver.TIMEOUT)
-                    .until(() -> LAB.lab().unblockedTaps(primary).isEmpty()
-                            && !LAB.lab().unblockedTaps(cluster.otherServer(primary)).isEmpty());
+                    .until(() ->
+                            LAB.lab().unblockedTaps(primary).isEmpty()
+                                    && !LAB.lab()
+                                            .unblockedTaps(cluster.otherServer(primary))
+                                            .isEmpty());
             splitBrainMonitor.assertNoViolation();
         } finally {
             LAB.lab().resume(primary);

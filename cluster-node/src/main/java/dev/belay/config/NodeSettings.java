@@ -272,7 +272,8 @@ public final class NodeSettings {
                         duration("lockstep.checkpoint-delay"),
                         checkpointDelayBounds(),
                         duration("lockstep.latency-budget"),
-                        mirrorHeartbeatTimeout(), lockstepHeartbeatTimeout(),
+                        mirrorHeartbeatTimeout(),
+                        lockstepHeartbeatTimeout(),
                         preflightCacheDir()),
                 new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()));
     }

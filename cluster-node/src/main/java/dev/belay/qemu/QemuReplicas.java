@@ -228,7 +228,10 @@ final class QemuReplicas implements Replicas {
         for (var replica : context.replicas().all()) {
             if (replica.replicaId().incarnation().equals(incarnation)) {
                 replica.watchdogs()
-                        .onLeaseGranted(deadline, context.settings().killBudget(), () -> onResumeAfterLeaseExpiry(replica));
+                        .onLeaseGranted(
+                                deadline,
+                                context.settings().killBudget(),
+                                () -> onResumeAfterLeaseExpiry(replica));
                 if (context.clusterVersion().getAsInt() >= EpochFiles.MIN_CLUSTER_VERSION) {
                     replica.watchdogs().allowFullPause(context.settings().sharedDiskPause());
                 }

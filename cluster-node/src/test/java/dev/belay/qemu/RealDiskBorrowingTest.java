@@ -1,9 +1,5 @@
 package dev.belay.qemu;
 
-import java.nio.file.Path;
-import java.nio.file.Files;
-import dev.belay.os.BootClock;
-import dev.belay.os.TimeMark;
 import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,11 +8,15 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.os.BootClock;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -171,17 +171,26 @@ class RealDiskBorrowingTest {
         borrowMirrorDisks();
         var address = prepareMigrationTarget();
         sendKeepAlive();
-        awaitResult(lab.a.hypervisor().pairs().sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
+        awaitResult(
+                lab.a
+                        .hypervisor()
+                        .pairs()
+                        .sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
         var target = lab.replicaProcess(lab.b, 2, Role.QEMU);
-        var waiter = Awaitility.await().atMost(Duration.ofMinutes(1)).failFast(() -> !target.isAlive());
+        var waiter =
+                Awaitility.await().atMost(Duration.ofMinutes(1)).failFast(() -> !target.isAlive());
 
         lab.b.stopRenewingLease();
         waiter.until(() -> isStopped(target));
         // These grants are nearly used up when they arrive, for longer than a resume may take.
         var congestionEnds = TimeMark.after(Duration.ofSeconds(7));
         waiter.until(() -> {
-            lab.b.hypervisor().replicas().extendDeadline(
-                    lab.replicaId(2).incarnation(), BootClock.nanos() + Duration.ofMillis(800).toNanos());
+            lab.b
+                    .hypervisor()
+                    .replicas()
+                    .extendDeadline(
+                            lab.replicaId(2).incarnation(),
+                            BootClock.nanos() + Duration.ofMillis(800).toNanos());
             return congestionEnds.hasPassed();
         });
         lab.b.resumeRenewingLease();
@@ -194,7 +203,8 @@ class RealDiskBorrowingTest {
     }
 
     private static boolean isStopped(ProcessHandle process) throws IOException {
-        return Files.readString(Path.of("/proc/" + process.pid() + "/status")).contains("State:\tT");
+        return Files.readString(Path.of("/proc/" + process.pid() + "/status"))
+                .contains("State:\tT");
     }
 
     @Test

@@ -46,7 +46,8 @@ class RealLockstepSelfTestTest {
                                 Duration.ofMillis(400),
                                 PairSettings.DEFAULT.checkpointDelayBounds(),
                                 PairSettings.DEFAULT.latencyBudget(),
-                                PairSettings.DEFAULT.mirrorTimeout(), PairSettings.DEFAULT.heartbeatTimeout(),
+                                PairSettings.DEFAULT.mirrorTimeout(),
+                                PairSettings.DEFAULT.heartbeatTimeout(),
                                 Optional.of(dir.resolve("results"))))
                 .build();
     }

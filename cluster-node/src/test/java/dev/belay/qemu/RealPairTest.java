@@ -768,7 +768,8 @@ class RealPairTest {
                                 new CheckpointDelayPolicy.Bounds(
                                         minDelay, minDelay.multipliedBy(2)),
                                 defaults.latencyBudget(),
-                                defaults.mirrorTimeout(), defaults.heartbeatTimeout(),
+                                defaults.mirrorTimeout(),
+                                defaults.heartbeatTimeout(),
                                 defaults.selfTestResultsDir()));
         lab.start(lab.a, 1);
         lab.sync(lab.a, 1, lab.b, 2);

@@ -21,7 +21,8 @@ public final class SettingsWithoutQemu {
                                 PairSettings.DEFAULT.checkpointDelay(),
                                 PairSettings.DEFAULT.checkpointDelayBounds(),
                                 PairSettings.DEFAULT.latencyBudget(),
-                                PairSettings.DEFAULT.mirrorTimeout(), PairSettings.DEFAULT.heartbeatTimeout(),
+                                PairSettings.DEFAULT.mirrorTimeout(),
+                                PairSettings.DEFAULT.heartbeatTimeout(),
                                 selfTestDir))
                 .build();
     }

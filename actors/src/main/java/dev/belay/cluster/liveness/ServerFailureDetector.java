@@ -1,6 +1,5 @@
 package dev.belay.cluster.liveness;
 
-import dev.belay.decision.server.ReconnectGrace;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.ClusterModel;
@@ -11,6 +10,7 @@ import dev.belay.cluster.ReconnectingServers;
 import dev.belay.cluster.SelfDowned;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.server.IsolationCheck;
+import dev.belay.decision.server.ReconnectGrace;
 import dev.belay.decision.server.ServerLiveness;
 import dev.belay.decision.server.ServerLiveness.ConnectResult;
 import dev.belay.decision.server.ServerState;

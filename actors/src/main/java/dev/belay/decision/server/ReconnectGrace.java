@@ -9,7 +9,8 @@ import java.util.Optional;
  * monotonic.
  */
 public record ReconnectGrace(Optional<Duration> isolatedSince, Optional<Duration> lastIsolatedAt) {
-    public static final ReconnectGrace NONE = new ReconnectGrace(Optional.empty(), Optional.empty());
+    public static final ReconnectGrace NONE =
+            new ReconnectGrace(Optional.empty(), Optional.empty());
 
     /** An election after the other server's failure also looks like isolation, but is shorter. */
     private static final Duration MIN_ISOLATION = Duration.ofSeconds(2);

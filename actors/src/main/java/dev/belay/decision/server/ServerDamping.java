@@ -110,8 +110,8 @@ final class ServerDamping {
      * wrong, the server's VMs stop, but no VM runs twice.
      *
      * <p>Once the server is fenced by lease expiry, a single confirmation is trusted as proof that
-     * it is off (safety rule 15). That proof also covers the VMs that can keep running
-     * without a lease (safety rules 14, 34). Such a VM can restart only on a server that has its disks.
+     * it is off (safety rule 15). That proof also covers the VMs that can keep running without a
+     * lease (safety rules 14, 34). Such a VM can restart only on a server that has its disks.
      */
     static Decision<ServerEvent, ServerAction> onConfirmOff(
             Registered state,

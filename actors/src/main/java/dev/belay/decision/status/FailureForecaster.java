@@ -1,6 +1,5 @@
 package dev.belay.decision.status;
 
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -33,7 +32,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -126,8 +125,7 @@ public final class FailureForecaster {
         if (spec.runsOnXen()) {
             return "Killed, because a Xen guest cannot pause. It restarts when quorum is restored.";
         }
-        return spec.disks().stream()
-                        .anyMatch(DiskSpec::isWritableShared)
+        return spec.disks().stream().anyMatch(DiskSpec::isWritableShared)
                 ? "Paused until quorum is restored. It reboots if that takes longer than belay.lease.shared-disk-pause."
                 : "Paused until quorum is restored.";
     }

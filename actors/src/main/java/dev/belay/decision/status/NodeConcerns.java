@@ -123,7 +123,8 @@ final class NodeConcerns {
                     addStatusCause(
                             Urgency.NOW,
                             "Server %s is unreachable, and its VMs cannot fail over",
-                            "Bring the server back online, or repair its network. If it is powered off for good, have it fenced: belay server confirm-off %s --yes-i-checked".formatted(name),
+                            "Bring the server back online, or repair its network. If it is powered off for good, have it fenced: belay server confirm-off %s --yes-i-checked"
+                                    .formatted(name),
                             this::withNodeRecovered);
             case FENCING ->
                     addStatusCause(Urgency.NONE, "Server %s is down", "", this::withNodeRecovered);

@@ -497,7 +497,8 @@ class ReplicaStateMachineTest {
                 new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA));
     }
 
-    private static void assertKillsOnlyWithLease(ReplicaState.PairRole role, VmAction.ReplicaCommand command) {
+    private static void assertKillsOnlyWithLease(
+            ReplicaState.PairRole role, VmAction.ReplicaCommand command) {
         var state = stateOf(EPOCH_7, runningWithLostPeer(role));
         var input = new ReplicaInput.CommandReceived(command);
         var noLease = new ReplicaContext(false, true, Optional.empty());

@@ -275,7 +275,8 @@ public final class ServerCommand extends ApiCommand {
                     ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
             var response = session.client().post(ApiPaths.server(name) + "/confirm-off", body);
             printServerState(session, response);
-            if (!session.isJsonOutput() && !response.body().path("state").asText().equals("fenced")) {
+            if (!session.isJsonOutput()
+                    && !response.body().path("state").asText().equals("fenced")) {
                 session.println(
                         "Check 'belay status' in a few seconds. A VM that can run without a lease needs a second confirmation once %s is fenced."
                                 .formatted(name));

@@ -64,7 +64,8 @@ public record PairSettings(
                     Duration.ofMillis(100),
                     DEFAULT.checkpointDelayBounds(),
                     DEFAULT.latencyBudget(),
-                    DEFAULT.mirrorTimeout(), DEFAULT.heartbeatTimeout(),
+                    DEFAULT.mirrorTimeout(),
+                    DEFAULT.heartbeatTimeout(),
                     Optional.empty());
 
     public Duration latencyBudgetFor(VmSpec spec) {

@@ -209,8 +209,9 @@ public final class PacketFilter {
     }
 
     /**
-     * Arranges for the taps to close as soon as this process exits or hangs, rather than when the lease
-     * expires. This applies until {@link #cancelCloseTapsAtExit} is called or the guest terminates.
+     * Arranges for the taps to close as soon as this process exits or hangs, rather than when the
+     * lease expires. This applies until {@link #cancelCloseTapsAtExit} is called or the guest
+     * terminates.
      */
     public void closeTapsAtExit(Collection<String> taps, Duration hangTimeout) {
         cancelCloseTapsAtExit(taps);

@@ -50,7 +50,14 @@ final class PacketFilterExitHook {
         var seconds = BigDecimal.valueOf(hangTimeout.toMillis(), 3).toPlainString();
         var hook =
                 new PacketFilterExitHook(
-                        Tool.of(List.of("bash", "-c", SCRIPT, "belay-filter-hook", commands, seconds))
+                        Tool.of(
+                                        List.of(
+                                                "bash",
+                                                "-c",
+                                                SCRIPT,
+                                                "belay-filter-hook",
+                                                commands,
+                                                seconds))
                                 .discardingOutput());
         var interval = hangTimeout.dividedBy(HEARTBEATS_PER_TIMEOUT);
         Threads.daemon("filter-hook").start(() -> hook.sendHeartbeats(interval));

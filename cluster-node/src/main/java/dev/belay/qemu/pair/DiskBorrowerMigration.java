@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.os.Await;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;

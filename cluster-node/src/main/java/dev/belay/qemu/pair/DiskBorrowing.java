@@ -1,7 +1,6 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.model.Epoch;
-import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.QemuCommand;

@@ -242,16 +242,17 @@ public final class PairMember {
     }
 
     /**
-     * Arranges for a lockstep primary's network output to be blocked when this JVM exits or hangs, because
-     * the secondary then takes over. Lockstep does not hold back ARP packets, so an unblocked
-     * primary would keep attracting client traffic (safety rule 23).
+     * Arranges for a lockstep primary's network output to be blocked when this JVM exits or hangs,
+     * because the secondary then takes over. Lockstep does not hold back ARP packets, so an
+     * unblocked primary would keep attracting client traffic (safety rule 23).
      */
     private void blockOutputAtExitIfLeading() {
         synchronized (transitionLock) {
             if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
                     && !peerLossHandler.isLeavingPair()) {
                 // The output must be blocked before the secondary's own timeout has passed.
-                packetFilter.closeTapsAtExit(replica.taps(), heartbeatTimeout.multipliedBy(3).dividedBy(4));
+                packetFilter.closeTapsAtExit(
+                        replica.taps(), heartbeatTimeout.multipliedBy(3).dividedBy(4));
             }
         }
     }
@@ -342,7 +343,8 @@ public final class PairMember {
      * stuck QEMU never accepts the connection.
      */
     public void awaitQemuConnection() {
-        boolean _ = Await.until(RECONNECT_TIMEOUT, () -> replica.qmp() != null || !replica.isRunning());
+        boolean _ =
+                Await.until(RECONNECT_TIMEOUT, () -> replica.qmp() != null || !replica.isRunning());
     }
 
     /** Waits while the watchdog keeps QEMU paused, because QEMU then answers no command. */

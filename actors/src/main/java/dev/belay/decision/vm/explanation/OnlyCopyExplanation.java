@@ -1,12 +1,12 @@
 package dev.belay.decision.vm.explanation;
 
-import dev.belay.model.ServerName;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ServerName;
 
 /**
  * Describes a VM whose only up-to-date disks are on a server that does not respond. The guest may
