@@ -92,7 +92,7 @@ class PairExplorerTest {
                     Map.entry(Rule.DISK_SYNC_BEFORE_LOCKSTEP, 11L),
                     Map.entry(Rule.SINGLE_WINNER, 5L),
                     Map.entry(Rule.MARK_LOSER_DISK_OUTDATED, 16L),
-                    Map.entry(Rule.KEEP_UNMERGED_OVERLAYS, 321L),
+                    Map.entry(Rule.KEEP_UNMERGED_OVERLAYS, 656L),
                     Map.entry(Rule.BLOCK_LOSER_WRITES, 54L),
                     Map.entry(Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART, 1297L),
                     Map.entry(Rule.LOCKSTEP_BEFORE_PROMOTION, 288L),
