@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
@@ -10,7 +11,6 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
-import dev.belay.os.BootClock;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.migration.MigrationSource;
@@ -342,11 +342,10 @@ final class PairSyncManager {
         return leaseDeadlineLookup.applyAsLong(primary);
     }
 
-    /** A watchdog pauses its process three kill budgets before the deadline. */
     private boolean hasFreshLease(ReplicaId primary) {
         try {
-            return leaseDeadlineLookup.applyAsLong(primary) - BootClock.nanos()
-                    > 4 * settings.killBudget().toNanos();
+            return Watchdog.leavesTimeToRun(
+                    leaseDeadlineLookup.applyAsLong(primary), settings.killBudget());
         } catch (HypervisorException _) {
             return false;
         }

@@ -305,8 +305,12 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             updateLiveness(
                     name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
         }
-        reconnectGrace = reconnectGrace.update(isSelfIsolated(), now().monotonic());
-        nodeDirectory.servers().forEach(server -> notifyIfLost(server.name()));
+        boolean isIsolated =
+                IsolationCheck.isIsolated(hasQuorum.getAsBoolean(), livenessByServer.values());
+        reconnectGrace = reconnectGrace.update(isIsolated, now().monotonic());
+        boolean mayBeNetworkOutage =
+                isIsolated || reconnectGrace.isActive(now().monotonic(), massFailureWindow);
+        nodeDirectory.servers().forEach(server -> notifyIfLost(server.name(), mayBeNetworkOutage));
     }
 
     /**
@@ -403,10 +407,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         }
     }
 
-    private void notifyIfLost(ServerName server) {
+    private void notifyIfLost(ServerName server, boolean mayBeNetworkOutage) {
         var listener = listeners.get(server);
-        boolean mayBeNetworkOutage =
-                isSelfIsolated() || reconnectGrace.isActive(now().monotonic(), massFailureWindow);
         if (listener != null && (isSuspect(server) || !mayBeNetworkOutage)) {
             detectLoss(server)
                     .ifPresent(notification -> {
@@ -446,10 +448,6 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         verdict instanceof ServerLiveness.Verdict.Lost lostVerdict
                                 && lostVerdict.isProcessDead(),
                         liveness.silenceDuration(now)));
-    }
-
-    private boolean isSelfIsolated() {
-        return IsolationCheck.isIsolated(hasQuorum.getAsBoolean(), livenessByServer.values());
     }
 
     /** Returns whether the cluster log already marks the server as suspected of having failed. */

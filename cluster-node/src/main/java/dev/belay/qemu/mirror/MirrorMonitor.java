@@ -49,8 +49,7 @@ public final class MirrorMonitor {
     private final LongPredicate hadQuorumContactSince;
     private final Duration probeInterval;
 
-    private final boolean mirrorHoldsOnlyValidCopy;
-    private final int maxUnanswered;
+    private final BooleanSupplier mirrorHoldsOnlyValidCopy;
     private final BlockingQueue<ProbeResult> results = new LinkedBlockingQueue<>();
     private long startedProbes;
 
@@ -75,13 +74,11 @@ public final class MirrorMonitor {
             PairAddress mirrorAddress,
             Duration timeout,
             LongPredicate hadQuorumContactSince,
-            boolean mirrorHoldsOnlyValidCopy) {
+            BooleanSupplier mirrorHoldsOnlyValidCopy) {
         this.mirrorAddress = mirrorAddress;
         this.timeout = timeout;
         this.hadQuorumContactSince = hadQuorumContactSince;
         this.mirrorHoldsOnlyValidCopy = mirrorHoldsOnlyValidCopy;
-        this.maxUnanswered =
-                mirrorHoldsOnlyValidCopy ? MAX_UNANSWERED_FOR_ONLY_COPY : MAX_UNANSWERED;
         this.probeInterval = timeout.dividedBy(MAX_UNANSWERED);
     }
 
@@ -135,7 +132,9 @@ public final class MirrorMonitor {
         if (ConnectErrors.isRefused(failure)) {
             return Optional.of("its storage daemon is refusing connections");
         }
-        if (mirrorHoldsOnlyValidCopy && !hasRecentQuorumContact()) {
+        boolean isOnlyCopy = mirrorHoldsOnlyValidCopy.getAsBoolean();
+        int maxUnanswered = isOnlyCopy ? MAX_UNANSWERED_FOR_ONLY_COPY : MAX_UNANSWERED;
+        if (isOnlyCopy && !hasRecentQuorumContact()) {
             // After a switch outage, the mirror's server may resume later than this one.
             lastExcusedProbe = startedProbes;
         }

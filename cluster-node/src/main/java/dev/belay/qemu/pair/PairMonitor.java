@@ -288,12 +288,12 @@ final class PairMonitor {
                         since ->
                                 !member.state().hasCompletedSync()
                                         || member.replica().watchdogs().wasLeaseGrantedSince(since),
-                        isBorrowingDisks)
+                        member::dependsOnMirror)
                 .run(
                         () ->
                                 member.peerLossHandler().isLeavingPair()
                                         || !member.replica().isConsideredRunning()
-                                        || member.dependsOnMirror() != isBorrowingDisks,
+                                        || member.isBorrowingMirrorDisks() != isBorrowingDisks,
                         this::onMirrorLost);
     }
 

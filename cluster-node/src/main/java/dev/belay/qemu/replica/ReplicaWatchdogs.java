@@ -34,9 +34,6 @@ public final class ReplicaWatchdogs {
      */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
-    /** A watchdog needs four kill budgets to resume its process. The fifth allows for delay. */
-    private static final int MIN_KILL_BUDGETS_TO_RESUME = 5;
-
     /** How much later than this server another one may get its lease back after a common outage. */
     private static final Duration PEER_RESUME_GRACE = Duration.ofSeconds(2);
 
@@ -238,7 +235,7 @@ public final class ReplicaWatchdogs {
         // On a congested link, grants can arrive too late to resume the replica, or to keep it
         // running until the next one. Neither means that a watchdog has failed.
         if (requestedAt == 0
-                || deadline - BootClock.nanos() < MIN_KILL_BUDGETS_TO_RESUME * killBudget.toNanos()
+                || !Watchdog.leavesTimeToRun(deadline, killBudget)
                 || wasLastResumeAccepted()) {
             resumeRequestedAt = System.nanoTime();
         } else if (System.nanoTime() - requestedAt > RESUME_TIMEOUT_NANOS) {

@@ -1,5 +1,6 @@
 package dev.belay.qemu.watchdog;
 
+import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpLineReader;
@@ -83,6 +84,14 @@ public final class Watchdog {
 
     public Watchdog(Path socket) {
         this.socket = socket;
+    }
+
+    /**
+     * Returns whether a watchdog would let its child run with this deadline. It pauses the child
+     * three kill budgets early, and needs four to resume it. The fifth allows for delay.
+     */
+    public static boolean leavesTimeToRun(long deadline, Duration killBudget) {
+        return deadline - BootClock.nanos() >= 5 * killBudget.toNanos();
     }
 
     /**

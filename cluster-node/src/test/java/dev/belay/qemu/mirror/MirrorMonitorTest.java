@@ -1,5 +1,6 @@
 package dev.belay.qemu.mirror;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -88,7 +89,7 @@ class MirrorMonitorTest {
                         PairAddress.forMirror("127.0.0.1", port),
                         timeout,
                         hasQuorumContactSince,
-                        false)
+                        () -> false)
                 .run(() -> !lossReasons.isEmpty(), lossReasons::add);
         return lossReasons;
     }
@@ -150,10 +151,27 @@ class MirrorMonitorTest {
                                 }
                                 return hasQuorum;
                             },
-                            true)
+                            () -> true)
                     .run(() -> false, reason -> assertThat(reason).contains("800 ms"));
         }
         assertThat(lastCheckWithoutQuorum.get().elapsed()).isGreaterThan(allowance.minus(timeout));
+    }
+
+    @Test
+    void mirrorThatBecomesTheOnlyValidCopyIsStillMonitored() throws IOException {
+        var isOnlyCopy = new AtomicBoolean();
+        var lossReasons = new ArrayList<String>();
+        try (var silentListener = new ServerSocket(0, 500, InetAddress.getLoopbackAddress())) {
+            var monitor =
+                    new MirrorMonitor(
+                            PairAddress.forMirror("127.0.0.1", silentListener.getLocalPort()),
+                            Duration.ofMillis(40),
+                            _ -> true,
+                            isOnlyCopy::get);
+            isOnlyCopy.set(true);
+            monitor.run(() -> false, lossReasons::add);
+        }
+        assertThat(lossReasons).singleElement().asString().contains("800 ms");
     }
 
     @Test

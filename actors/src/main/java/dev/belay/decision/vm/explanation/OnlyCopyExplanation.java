@@ -41,7 +41,7 @@ public final class OnlyCopyExplanation {
     private static String confirmationAdvice(Present state, ServerName server) {
         var action =
                 state instanceof FailingOver
-                        ? "confirm that when the server list shows it as fenced, even if you did earlier"
+                        ? "wait until it is fenced and then confirm that, even if you did earlier"
                         : "confirm that twice, first to fence it and again once it is fenced";
         return "If you are certain that the server is powered off, %s (if you are wrong, the VM may run twice): 'belay server confirm-off %s --yes-i-checked'"
                 .formatted(action, server);
