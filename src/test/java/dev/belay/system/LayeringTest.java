@@ -184,7 +184,7 @@ class LayeringTest {
                 "libvirt",
                 "disk",
                 "image network qmp",
-                "host");
+                "host relay");
         noClasses()
                 .that()
                 .resideInAPackage("dev.belay.qemu.disk")
