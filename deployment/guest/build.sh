@@ -53,6 +53,8 @@ add_modules() { # <root of the initramfs>
   mkdir "$1/modules"
   : >"$1/modules/order"
   for module in $modules; do add_module "$1/modules" "$module"; done
+  mkdir "$1/modules/vlan" # not loaded at boot, because only one test needs it
+  add_module "$1/modules/vlan" 8021q
 }
 
 add_busybox() { # <root of the initramfs>

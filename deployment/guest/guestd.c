@@ -7,7 +7,7 @@
 //            after it as fit, a tab behind each
 //   port 9   sends "<boot id> <uptime in s> <lines answered on all ports>" at once and for each line;
 //            "!time" is answered with the clock's time in s;
-//            "!panic" makes the kernel panic; "!dial <IPv4 address> <port>" connects to there, and answers
+//            "!panic" makes the kernel panic; "!dial <address> <port>" connects to there, and answers
 //            each line that comes from there as port 7 does
 //
 // Each port has a process of its own, so that a slow disk delays nobody but port 8, and one loop without
@@ -200,12 +200,14 @@ static struct client *take(int fd, int service) {
 }
 
 static void dial(struct client *c, const char *line, size_t length) {
-    char text[64], address[32];
-    struct sockaddr_in there = {.sin_family = AF_INET};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    char text[96], address[48], mapped[64];
+    struct sockaddr_in6 there = {.sin6_family = AF_INET6};
+    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     sprintf(text, "%.*s", (int)(length < sizeof text ? length : sizeof text - 1), line);
-    bool known = sscanf(text, "!dial %31s %hu", address, &there.sin_port) == 2 && inet_aton(address, &there.sin_addr);
-    there.sin_port = htons(there.sin_port);
+    bool known = sscanf(text, "!dial %47s %hu", address, &there.sin6_port) == 2;
+    if (known) sprintf(mapped, "%s%s", strchr(address, ':') ? "" : "::ffff:", address);
+    known = known && inet_pton(AF_INET6, mapped, &there.sin6_addr) == 1;
+    there.sin6_port = htons(there.sin6_port);
     if (!known || (connect(fd, (struct sockaddr *)&there, sizeof there) != 0 && errno != EINPROGRESS) || !take(fd, ECHO_LINES))
         return close(fd), reply(c, "", "no", 2);
     reply(c, "", "dialed", 6);
@@ -308,14 +310,28 @@ static void serve(int door, int service) {
     }
 }
 
+// Answers each datagram on port 7 with its number and its content.
+static int echo_datagrams(void) {
+    static char request[LINE], response[LINE + 32];
+    struct sockaddr_in6 address = {.sin6_family = AF_INET6, .sin6_port = htons(7)};
+    socklen_t size = sizeof address;
+    int fd = socket(AF_INET6, SOCK_DGRAM, 0);
+    if (bind(fd, (struct sockaddr *)&address, size) != 0) die("bind");
+    for (unsigned long number = 1;; number++) {
+        int length = recvfrom(fd, request, sizeof request, 0, (struct sockaddr *)&address, &size);
+        if (length < 0) return 1;
+        sendto(fd, response, sprintf(response, "%lu %.*s", number, length, request), 0, (struct sockaddr *)&address, size);
+    }
+}
+
 static void stop_all(int signal) {
     (void)signal;
     kill(0, SIGKILL); // every append was synced before its answer
 }
 
 // At its first connection, and once its random numbers are good, the kernel rewrites its own code. That is
-// over before anybody hears of this guest: an emulated one in lockstep may crash on its second server when
-// code changes (see the README's limits). A test guest has no secrets, so its clock will do as a seed.
+// over before anybody hears of this guest: without belay-pages.so, an emulated secondary may crash when
+// code changes. A test guest has no secrets, so its clock will do as a seed.
 static void settle(void) {
     struct {
         int bits, bytes;
@@ -418,5 +434,6 @@ int main(int count, char **word) {
     else if (count == 2 && !strcmp(word[1], "power-button")) await_power_button();
     else if (count == 2 && !strcmp(word[1], "drive")) drive();
     else if (count == 2 && !strcmp(word[1], "agent")) serve_host();
-    else return fputs("usage: guestd drive|serve|power-button|agent\n", stderr), 2;
+    else if (count == 2 && !strcmp(word[1], "udp")) return echo_datagrams();
+    else return fputs("usage: guestd drive|serve|power-button|agent|udp\n", stderr), 2;
 }
