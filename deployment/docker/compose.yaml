@@ -30,7 +30,7 @@ x-server: &server
     - NET_ADMIN # encryption, VM NICs, the bridge, and the packet filter that isolates a VM when its lease expires
     - NET_RAW # probes uplinks, and preserves a connection's packets during a takeover
     - SYS_NICE # prioritizes the node over its VMs, so that high load is not mistaken for a failure
-    - SYS_PTRACE # sends checkpoint messages without delay, which shortens lockstep pauses by up to 40 ms
+    - SYS_PTRACE # sends checkpoint messages without delay, which shortens checkpoints by up to 40 ms
     # Together with SYS_PTRACE, these let the node run QEMU as an unprivileged user and still control it.
     - DAC_OVERRIDE
     - KILL

@@ -4,7 +4,7 @@ memoryMiB: 128
 level: restart
 kernel: /usr/lib/belay/guest/vmlinuz
 initrd: /usr/lib/belay/guest/initrd
-commandLine: console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 belay.name=hello belay.ip=10.94.1.100/24
+commandLine: console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable belay.name=hello belay.ip=10.94.1.100/24
 disks:
   - {name: data, kind: mirrored, sizeMiB: 64}
 nics:

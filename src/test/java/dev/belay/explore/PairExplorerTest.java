@@ -97,7 +97,7 @@ class PairExplorerTest {
                     Map.entry(Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART, 1297L),
                     Map.entry(Rule.LOCKSTEP_BEFORE_PROMOTION, 288L),
                     Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 7L),
-                    Map.entry(Rule.ONLY_IPV4, 3L),
+                    Map.entry(Rule.ALL_OUTPUT_HELD, 3L),
                     Map.entry(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION, 3L));
 
     static Stream<Arguments> rules() {

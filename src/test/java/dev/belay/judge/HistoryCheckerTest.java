@@ -317,9 +317,11 @@ class HistoryCheckerTest {
         }
 
         @Test
-        void ignoresConnectionThatNeverGotReply() {
-            assertNoViolation(
-                    historyWithLostConnection("SYSTEM", POWER_CUT).replaceAll("(?m)^9.*\\n", ""));
+        void connectionMustSurviveBeforeItsFirstReply() {
+            assertViolation(
+                    historyWithLostConnection("SYSTEM", POWER_CUT).replaceAll("(?m)^9.*\\n", ""),
+                    RULE,
+                    "power");
         }
 
         @Test

@@ -73,9 +73,6 @@ record GuestClient(String address, int timeoutMillis) {
             if (port == 9 && !line.isEmpty()) {
                 in.readLine();
             }
-            // Send the line even if it is empty. A lockstep checkpoint may drop the last packet of
-            // the TCP handshake. A guest that uses SYN cookies then accepts the connection only
-            // when data arrives.
             socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
             return Optional.ofNullable(in.readLine());
         } catch (IOException e) {

@@ -38,12 +38,6 @@ class LockstepTest {
      */
     private static final Duration LINK_OUTAGE = Duration.ofSeconds(20);
 
-    /**
-     * A fragment of a packet filter rule. The rule blocks traffic, such as IPv6, that QEMU cannot
-     * compare between the replicas.
-     */
-    private static final String UNCOMPARED_TRAFFIC_RULE = "ether type != ";
-
     private static ClusterDriver cluster;
     private static LockstepVmDriver lockstepVm;
 
@@ -167,6 +161,23 @@ class LockstepTest {
                                         assertThat(TcpConnections.noDelayFlags(qemu.pid()))
                                                 .as("TCP_NODELAY on %s", qemu.node())
                                                 .containsOnly(true)));
+    }
+
+    @Test
+    void guestContinuesWhenRelayDiesOrHangs() {
+        for (var signal : List.of("KILL", "STOP")) {
+            var relay =
+                    LockstepVmDriver.relayOf(lockstepVm.qemuProcessOn(lockstepVm.primary()))
+                            .orElseThrow();
+            long failovers = lockstepVm.vmJson().path("failovers").asLong();
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> LockstepVmDriver.signal(relay.pid(), signal), "");
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() ->
+                            !relay.isAlive()
+                                    && lockstepVm.vmJson().path("failovers").asLong() > failovers);
+            lockstepVm.awaitLockstep();
+        }
     }
 
     @Test
@@ -307,13 +318,7 @@ class LockstepTest {
     @Test
     void connectionSurvivesLevelChangesAndSwitchover() {
         var primary = lockstepVm.primary();
-        assertThat(packetFilterRules(primary)).contains(UNCOMPARED_TRAFFIC_RULE);
         lockstepVm.assertUninterruptedWithWrites(LockstepTest::disableLockstep, primary);
-        await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(packetFilterRules(primary))
-                                .contains("iifname @open accept")
-                                .doesNotContain(UNCOMPARED_TRAFFIC_RULE));
         postVmAction("/protect?level=system");
         lockstepVm.awaitLockstep();
         lockstepVm.assertUninterruptedWithWrites(
@@ -321,7 +326,7 @@ class LockstepTest {
     }
 
     @Test
-    void primaryIsMutedBeforeTakeoverWhenItsNodeProcessHangs() {
+    void primaryIsSilentBeforeTakeoverWhenItsNodeProcessHangs() {
         var primary = lockstepVm.primary();
         lockstepVm.assertUninterruptedWithWrites(
                 () -> hangNodeProcessUntilTakeover(primary), cluster.otherServer(primary));
@@ -368,10 +373,6 @@ class LockstepTest {
         }
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> LAB.lab().unblockedTaps(secondary).isEmpty());
-    }
-
-    private static String packetFilterRules(String server) {
-        return nft(server, "list ruleset");
     }
 
     private static String nft(String server, String command) {
@@ -497,8 +498,7 @@ class LockstepTest {
 
     /**
      * Lets the guest finish booting on one server, and then restores lockstep. In lockstep, an
-     * emulated guest may take minutes to boot on a busy machine, and its secondary may fail
-     * meanwhile.
+     * emulated guest may take minutes to boot on a busy machine.
      */
     private static void finishBootAndResync() {
         disableLockstep();

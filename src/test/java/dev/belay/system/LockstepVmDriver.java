@@ -9,6 +9,7 @@ import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Controls a lockstep VM, which runs on a primary and a secondary server at once. The driver keeps
@@ -40,10 +41,7 @@ final class LockstepVmDriver implements AutoCloseable {
         return new LockstepVmDriver(new ClusterDriver(lab), vm.address());
     }
 
-    /**
-     * Connects and waits for replies. A failover before the first reply could make the connection
-     * hang (docs/levels.md).
-     */
+    /** Connects and waits for replies. */
     static SteadyClient connectClient(String address) {
         var client = new SteadyClient(address);
         assertNoClientErrors(client.awaitMoreReplies());
@@ -187,7 +185,17 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     void signalQemu(String server, String signal) {
-        var pid = qemuProcessOn(server).pid();
+        signal(qemuProcessOn(server).pid(), signal);
+    }
+
+    static Optional<ProcessHandle> relayOf(Lab.Qemu primary) {
+        var pattern = ".* dev.belay.qemu.relay.Relay \\S+ " + primary.pid() + " .*";
+        return ProcessHandle.allProcesses()
+                .filter(process -> process.info().commandLine().orElse("").matches(pattern))
+                .findFirst();
+    }
+
+    static void signal(long pid, String signal) {
         try {
             assertThat(
                             new ProcessBuilder("kill", "-" + signal, Long.toString(pid))

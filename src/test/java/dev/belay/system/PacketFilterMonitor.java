@@ -3,6 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.lab.Lab;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -48,12 +49,29 @@ final class PacketFilterMonitor implements AutoCloseable {
         var forwardingServers = serversRunningVm.stream().filter(this::isForwarding).toList();
         var isViolation =
                 forwardingServers.size() > 1
-                        && forwardingServers.stream().allMatch(this::isForwarding);
+                        && forwardingServers.stream().allMatch(this::isForwarding)
+                        && lab.unpausedQemuProcesses(vm).stream()
+                                        .filter(qemu -> !isSilencedByRelay(qemu))
+                                        .count()
+                                > 1;
         synchronized (this) {
             sampleCount++;
             if (isViolation) {
                 violations.add(forwardingServers.toString());
             }
+        }
+    }
+
+    /** A relay that has closed its connections to the secondary releases nothing. */
+    static boolean isSilencedByRelay(Lab.Qemu qemu) {
+        var relay = LockstepVmDriver.relayOf(qemu);
+        try {
+            return relay.isPresent() && TcpConnections.noDelayFlags(relay.get().pid()).isEmpty();
+        } catch (IOException | InterruptedException | AssertionError e) {
+            if (relay.filter(ProcessHandle::isAlive).isEmpty()) {
+                return true;
+            }
+            throw new IllegalStateException(e);
         }
     }
 

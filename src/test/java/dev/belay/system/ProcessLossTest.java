@@ -119,7 +119,8 @@ class ProcessLossTest {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> cluster.lab().crashWithoutRestart(primary), lockstepVm.secondary());
 
-            assertThat(cluster.lab().unblockedTaps(primary)).isEmpty();
+            assertThat(lockstepVm.qemuProcessOn(primary))
+                    .matches(PacketFilterMonitor::isSilencedByRelay);
             cluster.lab().start(primary);
             cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         }

@@ -25,7 +25,7 @@ class SecureBootTest {
      * Defines the shell function {@code note}, which writes the UEFI variable {@link
      * #TEST_VARIABLE}. The first four bytes written mark the variable as non-volatile.
      */
-    private static final String DEFINE_NOTE_FUNCTION =
+    static final String DEFINE_NOTE_FUNCTION =
             "note() { chattr -i %1$s 2>/dev/null; printf '\\7\\0\\0\\0%%s' $1 >%1$s; }; "
                     .formatted(TEST_VARIABLE);
 
@@ -42,8 +42,6 @@ class SecureBootTest {
     void uefiVariablesSurviveMigrationFailoverAndBackup(@TempDir Path directory) throws Exception {
         var vm = DebianTestVm.create(LAB.lab(), VM, "uefi-secure");
         assertSecureBootEnabled(vm);
-        assertThat(vm.postAction("/protect?level=system").errorText())
-                .contains("not support Secure Boot");
         assertThat(vm.postAction("/protect?level=component").status()).isEqualTo(202);
         vm.awaitProtected();
         var source = cluster.serverOf(VM);
@@ -93,11 +91,11 @@ class SecureBootTest {
         assertSecureBootEnabled(vm);
     }
 
-    private static String readVariable(DebianTestVm vm) throws Exception {
+    static String readVariable(DebianTestVm vm) throws Exception {
         return vm.run("cat %s | tail -c +5".formatted(TEST_VARIABLE));
     }
 
-    private static void assertSecureBootEnabled(DebianTestVm vm) throws Exception {
+    static void assertSecureBootEnabled(DebianTestVm vm) throws Exception {
         assertThat(vm.run("dmesg | grep secureboot:")).contains("Secure boot enabled");
         assertThat(
                         vm.run(

@@ -78,6 +78,7 @@ class UpdateTest {
             }
         }
 
+        LAB.lab().awaitLockstep("system", ClusterDriver.TIMEOUT);
         assertThat(outputs.get(0)).contains("alpha restarted with 0.4.0", "1 of 3 nodes");
         assertThat(outputs.get(2)).contains("All nodes have 0.4.0", "final in ten minutes");
         assertThat(outputs.get(5)).contains("witness restarted with 0.3.0");

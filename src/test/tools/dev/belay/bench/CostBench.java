@@ -49,7 +49,7 @@ final class CostBench implements Callable<Integer> {
             split = ",",
             defaultValue = "governed,20,100,500,2000",
             description =
-                    "Checkpoint intervals in ms, or 'governed' for the adaptive interval (default: ${DEFAULT-VALUE}).")
+                    "Checkpoint intervals in ms, or 'governed' for the default interval (default: ${DEFAULT-VALUE}).")
     private List<String> checkpointIntervals = List.of();
 
     @Option(

@@ -27,14 +27,10 @@ final class LockstepCost {
     private static final Duration WARM_UP = Duration.ofSeconds(1);
     private static final Duration SETTLE_TIME = Duration.ofSeconds(1);
 
-    /** This is long enough for Belay to adjust the checkpoint interval twice. */
-    private static final Duration TUNING_TIME = Duration.ofSeconds(11);
-
     /**
      * A checkpoint interval.
      *
-     * @param fixedLength the interval, or empty if Belay tunes it automatically (labeled
-     *     "governed")
+     * @param fixedLength the interval, or empty for the default (labeled "governed")
      */
     record Interval(Optional<Duration> fixedLength) {
         String label() {
@@ -173,10 +169,6 @@ final class LockstepCost {
         LockstepTestbed.await(
                 "lockstep statistics", () -> testbed.vmJson().path("lockstep").isObject());
         RestartTestbed.sleep(SETTLE_TIME);
-        if (interval.fixedLength().isEmpty()) {
-            GuestLoadGenerator.measureLatenciesMillis(
-                    testbed.guestAddress(), ReplyKind.IDENTICAL, TUNING_TIME);
-        }
         var lockstepSamples = new EnumMap<ReplyKind, Sample>(ReplyKind.class);
         var checkpoints = new EnumMap<ReplyKind, CheckpointTotals>(ReplyKind.class);
         for (var replyKind : ReplyKind.values()) {

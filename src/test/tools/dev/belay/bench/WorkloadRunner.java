@@ -26,10 +26,10 @@ import java.util.Optional;
 final class WorkloadRunner {
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
 
-    /** Long enough for Belay to tune the checkpoint interval. */
+    /** Long enough for two periods of the lockstep statistics. */
     private static final Duration IDLE_TIME = Duration.ofSeconds(10);
 
-    private static final double PAUSE_TARGET_MILLIS = 15;
+    private static final double PAUSE_TARGET_MILLIS = 10;
     private static final double SLOWDOWN_TARGET = 2;
     private static final double CLOCK_LAG_TARGET_MILLIS = 1000;
 

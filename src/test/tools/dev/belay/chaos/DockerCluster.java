@@ -68,7 +68,7 @@ final class DockerCluster implements TargetCluster {
             json.put("initrd", "/usr/lib/belay/guest/initrd");
             json.put(
                     "commandLine",
-                    "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 belay.name=%s belay.ip=%s/24"
+                    "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable belay.name=%s belay.ip=%s/24"
                             .formatted(vmName, address));
             json.putArray("disks")
                     .addObject()

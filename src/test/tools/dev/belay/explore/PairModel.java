@@ -149,7 +149,7 @@ final class PairModel {
 
     /**
      * Acknowledges the guest's writes to clients, if its output can reach them. Without the rule
-     * {@code ONLY_IPV4}, IPv6 output bypasses COLO's buffer.
+     * {@code ALL_OUTPUT_HELD}, some output bypasses the relay.
      */
     void acknowledgeWrites(QemuModel qemu) {
         int vmIndex = world.config.vmIndex(qemu.replicaId().vm());
@@ -158,7 +158,7 @@ final class PairModel {
             return;
         }
         boolean bypassesBuffer =
-                qemu.role().isLockstepPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
+                qemu.role().isLockstepPrimary() && !world.config.isEnabled(Rule.ALL_OUTPUT_HELD);
         boolean isVisibleToClients = localServer.hypervisor.isVisibleToClients(world, qemu);
         if (!isVisibleToClients
                 && !(bypassesBuffer

@@ -154,8 +154,8 @@ public enum Rule {
     LOCKSTEP_BEFORE_PROMOTION("LOCKSTEP_BEFORE_PROMOTION", "22", ProtectionLevel.SYSTEM),
     /** The secondary confirms lockstep without checking. */
     SECONDARY_VERIFIES_LOCKSTEP("SEEN_AT_BOTH", "22", ProtectionLevel.SYSTEM),
-    /** A primary sends IPv6 traffic, which bypasses COLO's buffer. */
-    ONLY_IPV4("ONLY_IPV4", "23", ProtectionLevel.SYSTEM),
+    /** A primary sends traffic that bypasses the relay. */
+    ALL_OUTPUT_HELD("ONLY_IPV4", "23", ProtectionLevel.SYSTEM),
     /**
      * A loser is terminated without blocking its output first, so COLO releases its buffered
      * packets.

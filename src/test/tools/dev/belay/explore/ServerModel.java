@@ -472,11 +472,6 @@ final class ServerModel {
                             _ -> {} // Not modeled: a canceled copy is just another failed start.
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
                     sendToVmEntity(world, vm, new VmInput.DisksGrown(replicaId, disks));
-            case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
-                    sendToVmEntity(
-                            world,
-                            vm,
-                            new VmInput.SwitchoverReady(replicaId, secondary, userRequested));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
                 var qemu = hypervisor.find(replicaId);
                 if (qemu != null

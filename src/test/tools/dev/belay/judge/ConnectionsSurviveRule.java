@@ -40,14 +40,17 @@ final class ConnectionsSurviveRule implements HistoryRule {
 
     @Override
     public List<Violation> check(ChaosHistory history) {
-        // Only established connections are guaranteed to survive; see docs/levels.md.
-        var establishedConnections =
+        // During an update, a primary of release 0.3.0 may lose a connection before its first
+        // reply.
+        boolean coversNewConnections =
+                history.faults().stream().noneMatch(fault -> fault.kind().equals("update"));
+        var coveredConnections =
                 history.requests().stream()
-                        .filter(request -> request.reply().isPresent())
+                        .filter(request -> coversNewConnections || request.reply().isPresent())
                         .map(ClientRequest::connectionId)
                         .collect(Collectors.toSet());
         return history.requests().stream()
-                .filter(request -> establishedConnections.contains(request.connectionId()))
+                .filter(request -> coveredConnections.contains(request.connectionId()))
                 .filter(request -> request.network().equals(ClientRequest.EXTERNAL_NETWORK))
                 .flatMap(request ->
                         request

@@ -114,7 +114,8 @@ public record CpuIdentity(
         return Optional.of(common).filter(_ -> !serverReports.isEmpty());
     }
 
-    public static CpuIdentity parse(String text) {
+    public static CpuIdentity parse(String report) {
+        var text = report.replace(QemuInfo.SECURE_BOOT_SUFFIX, "");
         var details = DETAILS_PATTERN.matcher(text);
         if (!details.find()) {
             return new CpuIdentity(text, "", List.of(), 0);

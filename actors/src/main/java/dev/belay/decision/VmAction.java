@@ -58,8 +58,7 @@ public sealed interface VmAction {
     /**
      * Asks whether the replica is still running.
      *
-     * @param level the VM's current protection level, which may have changed since the replica
-     *     started
+     * @param level the VM's current protection level, which only Belay 0.3.0 uses
      */
     record CheckRunning(@WireName("right") ReplicaId replicaId, ProtectionLevel level)
             implements ReplicaQuery {}
@@ -181,9 +180,9 @@ public sealed interface VmAction {
     }
 
     /**
-     * Instructs the primary to take a checkpoint before a planned handover, so that the secondary
-     * has the latest state. The reply is {@link VmInput.SwitchoverReady}, even if the checkpoint
-     * fails.
+     * Instructs a primary of Belay 0.3.0 to take a checkpoint before a planned handover, so that
+     * the secondary has the latest state. The reply is {@link VmInput.SwitchoverReady}, even if the
+     * checkpoint fails.
      */
     record ForceCheckpoint(
             ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)

@@ -11,7 +11,8 @@ import java.util.Optional;
  * @param migrationPort the TCP port that receives the guest's memory, or 0 if only disks are
  *     transferred
  * @param nbdPort the TCP port of the NBD server that receives the disks
- * @param nics the ports for each NIC, in the order of the VM spec
+ * @param nics the ports for each NIC, in the order of the VM spec. A second entry for each NIC
+ *     follows, for the relay's markers. Belay 0.3.0 ignores those entries and does not send them.
  * @param baseEpoch present if a former secondary or mirror left complete disk copies on the second
  *     server. The value is that replica's epoch. The copies contain every write that the replica
  *     acknowledged, and have not been modified since.
@@ -57,8 +58,7 @@ public record PairAddress(
     /**
      * The secondary's TCP ports for one NIC.
      *
-     * @param mirror receives copies of the primary's incoming packets from QEMU's filter-mirror;
-     *     unrelated to disk mirrors
+     * @param mirror receives copies of the primary's incoming packets; unrelated to disk mirrors
      * @param compare provides the secondary's outgoing packets, which the primary compares with its
      *     own
      */

@@ -7,7 +7,6 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
@@ -96,12 +95,6 @@ public interface PairOperations {
     CompletionStage<Void> borrowDisks(ReplicaId primary, ReplicaId mirror);
 
     /**
-     * Triggers an immediate checkpoint, which copies the primary's state to the secondary. Fails if
-     * the two replicas are not in lockstep or the checkpoint takes more than about a second.
-     */
-    CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary);
-
-    /**
      * Handles the loss of heartbeats from the peer's node. In lockstep, the replica's network
      * output is blocked until {@link #goSolo} is called (safety rule 23), and a secondary also
      * prepares to take over. This method is thread-safe.
@@ -111,12 +104,8 @@ public interface PairOperations {
      */
     boolean onPeerSilent(ReplicaId replica);
 
-    /**
-     * Applies the VM's protection level. If the level is SYSTEM or the replica is part of a
-     * lockstep pair, the guest may send only the kinds of network traffic that lockstep allows
-     * (safety rule 23). This method is thread-safe.
-     */
-    void setProtectionLevel(ReplicaId replica, ProtectionLevel level);
+    /** Records that the VM's coordinator has polled this replica. This method is thread-safe. */
+    void onCoordinatorContact(ReplicaId replica);
 
     /**
      * Notifies the hypervisor that the journal now records the pair as being in lockstep. The

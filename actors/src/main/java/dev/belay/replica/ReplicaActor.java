@@ -102,7 +102,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         var transition = ReplicaStateMachine.decide(state, buildReplicaContext(input), input);
         try {
             if (input instanceof ReplicaInput.CommandReceived(var command)) {
-                updateProtectionLevel(command);
+                recordCoordinatorContact(command);
             }
             transition.commands().forEach(this::execute);
             updateHeartbeats(state, transition.state().activePair());
@@ -113,12 +113,12 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         return this;
     }
 
-    private void updateProtectionLevel(VmAction.ReplicaCommand command) {
+    private void recordCoordinatorContact(VmAction.ReplicaCommand command) {
         switch (command) {
-            case VmAction.CheckRunning(var replicaId, var level) ->
-                    pairOperations.setProtectionLevel(replicaId, level);
-            case VmAction.CheckRunningAsOnlyCopy(var replicaId, var level, _) ->
-                    pairOperations.setProtectionLevel(replicaId, level);
+            case VmAction.CheckRunning(var replicaId, _) ->
+                    pairOperations.onCoordinatorContact(replicaId);
+            case VmAction.CheckRunningAsOnlyCopy(var replicaId, _, _) ->
+                    pairOperations.onCoordinatorContact(replicaId);
             default -> {}
         }
     }
@@ -192,13 +192,6 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                             .thenRun(() ->
                                     sendToVmEntity.accept(
                                             new VmInput.DisksGrown(replicaId, disks)));
-            case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
-                    pairOperations
-                            .forceCheckpoint(replicaId, secondary)
-                            .whenComplete((_, _) ->
-                                    sendToVmEntity.accept(
-                                            new VmInput.SwitchoverReady(
-                                                    replicaId, secondary, userRequested)));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) ->
                     pairOperations.onLockstepCommitted(replicaId, peer);
             case ReplicaCommand.Terminate(var replicaId, var kill) -> terminate(replicaId, kill);

@@ -125,12 +125,6 @@ public final class ServerSideInvariants {
                                 .isInstanceOf(VmAction.StopReplica.class);
                 case ReplicaCommand.GrowDisks(var replicaId, _) ->
                         assertThat(activeReplicaId(before)).as(description).contains(replicaId);
-                case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var requested) ->
-                        assertThat(receivedAction(input))
-                                .as(description)
-                                .isEqualTo(
-                                        new VmAction.ForceCheckpoint(
-                                                replicaId, secondary, requested));
                 case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
                     assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(before.activePair().filter(pair -> pair.peer().equals(peer)))

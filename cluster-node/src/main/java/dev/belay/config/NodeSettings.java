@@ -7,7 +7,6 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.version.BuildVersion;
-import dev.belay.decision.replica.CheckpointDelayPolicy;
 import dev.belay.decision.server.ServerLiveness;
 import dev.belay.http.Endpoint;
 import dev.belay.model.LeaseTerms;
@@ -229,8 +228,8 @@ public final class NodeSettings {
         return duration("mirror.silence");
     }
 
-    public CheckpointDelayPolicy.Bounds checkpointDelayBounds() {
-        return new CheckpointDelayPolicy.Bounds(
+    public PairSettings.DelayBounds checkpointDelayBounds() {
+        return new PairSettings.DelayBounds(
                 duration("lockstep.checkpoint-delay-min"),
                 duration("lockstep.checkpoint-delay-max"));
     }

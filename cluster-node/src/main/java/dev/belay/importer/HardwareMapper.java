@@ -270,10 +270,6 @@ final class HardwareMapper {
             warnings.add(
                     "UEFI boot entries are not carried over. The guest boots only if its EFI partition has \\EFI\\BOOT\\BOOTX64.EFI.");
         }
-        if (sourceVm.firmware() == Firmware.UEFI_SECURE) {
-            warnings.add(
-                    "Secure Boot excludes level system. To use that level, set firmware: uefi.");
-        }
     }
 
     private static String describeChange(String before, String after) {

@@ -37,7 +37,7 @@ final class ImportWarnings {
     }
 
     static String vlanTrunk(String nic, String vlans) {
-        return "%s is a trunk for VLANs %s, so the guest tags its own frames. Level system drops tagged frames; for that level, use one NIC per VLAN."
+        return "%s is a trunk for VLANs %s, so the guest tags its own frames."
                 .formatted(nic, DescriptionValues.toDisplayText(vlans, 60));
     }
 

@@ -314,6 +314,7 @@ final class LockstepSelfTest {
                                 cpu.identity().missingFeatures()),
                 // With KVM, the kernel is part of the hypervisor.
                 "kernel " + kernelVersion,
+                "with relay",
                 "confined " + settings.confinement().enabled(),
                 "");
     }

@@ -171,19 +171,6 @@ final class PairRegistry {
         member.borrowDisks();
     }
 
-    /**
-     * Forces a checkpoint and throws if the pair does not complete it. This method blocks and is
-     * thread-safe.
-     */
-    void forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
-        var member = members.get(primary);
-        if (member == null || !member.state().peer().equals(secondary)) {
-            throw new HypervisorException(
-                    primary + " is not paired with " + secondary + " on this server.", false);
-        }
-        member.forceCheckpoint();
-    }
-
     /** Returns whether a fully synced guest is waiting for writes or checkpoints. Thread-safe. */
     boolean isAnyPairOverBudget() {
         return members.values().stream()
@@ -260,6 +247,7 @@ final class PairRegistry {
         var member = members.remove(replicaId);
         if (member != null) {
             member.beginLeavingPair();
+            Thread.startVirtualThread(member.relay()::kill);
         }
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
@@ -26,6 +25,7 @@ import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.qemu.replication.SyncTicket;
+import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -300,7 +300,7 @@ final class PairSyncManager {
                 completeSync(member, PairState.Stage.MIGRATED);
                 return timings;
             }
-            packetFilter.setPassOnlyComparedTraffic(replica.taps(), true);
+            packetFilter.updateRules(replica.taps());
             var timings =
                     new LockstepSync(
                                     settings,

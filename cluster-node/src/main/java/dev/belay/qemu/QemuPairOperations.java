@@ -7,10 +7,9 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.pair.PairMember;
-import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncTicket;
@@ -194,6 +193,9 @@ final class QemuPairOperations implements PairOperations {
         var replica = context.replicas().requireRunning(sync.primary());
         if (!address.isMirror()) {
             requireLockstepSupport(replica.spec(), address.purpose());
+            if (address.purpose() == PairPurpose.LOCKSTEP) {
+                LockstepRepairs.requireFlashRepairIfNeeded(replica);
+            }
             replica.cdDrives()
                     .replicationObstacle()
                     .or(replica.libvirt()::externalChangeWarning)
@@ -251,57 +253,22 @@ final class QemuPairOperations implements PairOperations {
                         });
     }
 
-    /**
-     * Forces a checkpoint outside the VM's work queue, so that an unplanned failover does not have
-     * to wait for the checkpoint.
-     */
-    @Override
-    public CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
-        CompletionStage<Void> checkpoint =
-                VmWorkQueue.runInBackground(
-                        "checkpoint " + primary,
-                        () -> {
-                            pairs.forceCheckpoint(primary, secondary);
-                            return VmWorkQueue.voidResult();
-                        });
-        checkpoint.whenComplete((_, failure) -> {
-            if (failure != null) {
-                log.warn("{} is handing over without a checkpoint", primary, failure);
-            }
-        });
-        return checkpoint;
-    }
-
     @Override
     public boolean onPeerSilent(ReplicaId replicaId) {
         return pairs.onPeerSilent(replicaId);
     }
 
-    /**
-     * Adapts the packet filter to the protection level, even if an earlier node process installed
-     * the rules.
-     */
     @Override
-    public void setProtectionLevel(ReplicaId replicaId, ProtectionLevel level) {
+    public void onCoordinatorContact(ReplicaId replicaId) {
         pairs.find(replicaId).ifPresent(PairMember::recordCoordinatorContact);
-        boolean passOnlyComparedTraffic = level == ProtectionLevel.SYSTEM;
-        if (needsFilterUpdate(replicaId, passOnlyComparedTraffic)) {
+        if (!tapsWithOutdatedRules(replicaId).isEmpty()) {
             context.workQueue()
                     .submitVoid(
-                            "update the packet filter of "
-                                    + replicaId
-                                    + " for its protection level",
+                            "update the packet filter of " + replicaId,
                             replicaId.vm(),
-                            () -> {
-                                if (needsFilterUpdate(replicaId, passOnlyComparedTraffic)) {
+                            () ->
                                     context.packetFilter()
-                                            .setPassOnlyComparedTraffic(
-                                                    context.replicas()
-                                                            .requireRunning(replicaId)
-                                                            .taps(),
-                                                    passOnlyComparedTraffic);
-                                }
-                            })
+                                            .updateRules(tapsWithOutdatedRules(replicaId)))
                     .whenComplete((_, failure) -> {
                         if (failure != null) {
                             log.warn("Packet filter update failed; retrying shortly", failure);
@@ -310,21 +277,13 @@ final class QemuPairOperations implements PairOperations {
         }
     }
 
-    /**
-     * Returns false for a lockstep replica: at every protection level, its filter passes only the
-     * traffic that QEMU can compare between the two replicas.
-     */
-    private boolean needsFilterUpdate(ReplicaId replicaId, boolean passOnlyComparedTraffic) {
-        return context.replicas()
-                .find(replicaId)
-                .filter(Replica::isRunning)
-                .filter(_ -> !pairs.isLockstepMember(replicaId))
-                .filter(replica ->
-                        !replica.taps().stream()
-                                .allMatch(tap ->
-                                        context.packetFilter()
-                                                .isInstalled(tap, passOnlyComparedTraffic)))
-                .isPresent();
+    /** A lockstep pair that Belay 0.3.0 has set up needs its old rules until it is dissolved. */
+    private List<String> tapsWithOutdatedRules(ReplicaId replicaId) {
+        return context.replicas().find(replicaId).stream()
+                .filter(replica -> replica.isRunning() && !pairs.isLockstepMember(replicaId))
+                .flatMap(replica -> replica.taps().stream())
+                .filter(tap -> !context.packetFilter().isInstalled(tap))
+                .toList();
     }
 
     @Override

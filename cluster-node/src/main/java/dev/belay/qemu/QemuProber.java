@@ -8,7 +8,9 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.HostBoot;
+import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuBuild;
+import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
@@ -81,6 +83,8 @@ final class QemuProber {
             new ConcurrentHashMap<>();
 
     private volatile @Nullable ProbeResult lastResult;
+    private volatile boolean hasFlashRepair;
+    private volatile TimeMark lastRepairCheck = TimeMark.now();
     private volatile Optional<Backoff> backoff = Optional.empty();
 
     private volatile Optional<String> lastFailure = Optional.empty();
@@ -126,6 +130,21 @@ final class QemuProber {
                                                 .formatted(result.version(), reason))));
     }
 
+    /** Does not block. A self-test that gave no verdict is repeated in the background. */
+    boolean supportsSecureBootInLockstep() {
+        if (!hasFlashRepair && lastRepairCheck.isOlderThan(LockstepRepairs.RETRY_INTERVAL)) {
+            lastRepairCheck = TimeMark.now();
+            Thread.startVirtualThread(this::checkFlashRepair);
+        }
+        return hasFlashRepair && clusterVersion.getAsInt() >= CPU_FLAGS_MIN_CLUSTER_VERSION;
+    }
+
+    private void checkFlashRepair() {
+        hasFlashRepair =
+                new LockstepRepairs(installations.forNewVm().settings())
+                        .isProven(LockstepRepair.FLASH);
+    }
+
     private QemuInfo toInfo(ProbeResult result, Optional<String> lockstepProblem) {
         var cpu = result.cpu().identity();
         if (clusterVersion.getAsInt() < CPU_FLAGS_MIN_CLUSTER_VERSION) {
@@ -153,6 +172,7 @@ final class QemuProber {
                     cpu.accelerator(),
                     cpu.identity().text());
             var kvmFailure = installation.kvmFailure().filter(_ -> cpu.accelerator().equals("kvm"));
+            checkFlashRepair();
             var selfTest = new LockstepSelfTest(settings, build, version, machineType, cpu);
             selfTest.start();
             lastResult =
@@ -187,7 +207,7 @@ final class QemuProber {
      * This method blocks briefly.
      */
     Optional<String> vmSpecificLockstepProblem(VmSpec spec) {
-        if (spec.firmware() != Firmware.UEFI) {
+        if (spec.firmware() == Firmware.BIOS) {
             return Optional.empty();
         }
         var installation = installations.forNewVm();

@@ -17,6 +17,7 @@ import dev.belay.qemu.disk.DiskCopyInspection;
 import dev.belay.qemu.disk.DiskCopyInventory;
 import dev.belay.qemu.libvirt.DomainClaim;
 import dev.belay.qemu.libvirt.TrialStart;
+import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ConsoleLogs;
@@ -122,7 +123,22 @@ final class QemuServerInspector implements ServerInspector {
      */
     @Override
     public Optional<QemuInfo> qemuInfo() {
-        return installationCheckStarted.get() ? prober.currentInfo() : Optional.empty();
+        return installationCheckStarted.get()
+                ? prober.currentInfo().map(this::withSecureBootIfOffered)
+                : Optional.empty();
+    }
+
+    /**
+     * A guest that was started without the repair would give up its mirror for a secondary that it
+     * cannot use. The cluster cannot tell such a guest from others, so none is offered lockstep.
+     */
+    private QemuInfo withSecureBootIfOffered(QemuInfo info) {
+        boolean isOffered =
+                prober.supportsSecureBootInLockstep()
+                        && context.replicas().all().stream()
+                                .filter(Replica::hasActiveGuest)
+                                .noneMatch(LockstepRepairs::lacksFlashRepair);
+        return isOffered ? info.withSecureBootInLockstep() : info;
     }
 
     @Override

@@ -2,11 +2,9 @@ package dev.belay.qemu;
 
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.Incarnation;
-import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.qemu.backup.Backup;
-import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.pair.PairMember;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairState;
@@ -140,12 +138,6 @@ final class ReplicaReattacher {
         context.replicas().add(replica);
         context.packetFilter().reattach(replica.taps());
         var member = reattachPair(replica);
-        var lockstepPrimary =
-                member.filter(pairMember ->
-                        !pairMember.state().isSecondary()
-                                && pairMember.state().secondaryAddress().purpose()
-                                        == PairPurpose.LOCKSTEP);
-        restoreIpv6Rules(replica, lockstepPrimary.isPresent());
         reapplyLease.accept(replica.replicaId().incarnation());
         log.info("{} is still running; reattaching", replica.replicaId());
         Thread.ofVirtual()
@@ -156,9 +148,6 @@ final class ReplicaReattacher {
                     member.filter(pairMember ->
                                     pairMember.state().stage() == PairState.Stage.SYNCING)
                             .ifPresent(this::rollBackInterruptedSync);
-                    lockstepPrimary
-                            .filter(pairMember -> pairMember.state().hasCompletedSync())
-                            .ifPresent(this::resumeHoldingIpv6);
                     member.filter(PairMember::isBorrowingMirrorDisks)
                             .ifPresent(this::resumeOnMirrorDisks);
                     // Remove any snapshot left by a backup that was aborted when the earlier node
@@ -168,38 +157,6 @@ final class ReplicaReattacher {
                             () -> context.vmsInBackupOrResize().contains(replica.replicaId().vm()));
                 });
         return Optional.of(replica.status());
-    }
-
-    /**
-     * Records each NIC's IPv6 rule, so that the rule survives the next rebuild of the packet
-     * filter.
-     */
-    private void restoreIpv6Rules(Replica replica, boolean isLockstepPrimary) {
-        for (int i = 0; i < replica.taps().size(); i++) {
-            var rule = Ipv6Rule.forStandaloneGuest(replica.spec().nics().get(i));
-            context.packetFilter()
-                    .setIpv6Rule(
-                            replica.taps().get(i),
-                            isLockstepPrimary && rule == Ipv6Rule.PASS ? Ipv6Rule.HOLD : rule);
-        }
-    }
-
-    /**
-     * Resumes delaying each outgoing IPv6 frame until the next lockstep checkpoint. QEMU may not
-     * respond yet, so this method retries for as long as the replica runs.
-     */
-    private void resumeHoldingIpv6(PairMember member) {
-        var replica = member.replica();
-        do {
-            try {
-                member.ipv6HoldFilter().start();
-                return;
-            } catch (IOException | RuntimeException e) {
-                log.warn("{}: IPv6 is blocked; retrying: {}", replica.replicaId(), e.toString());
-            }
-        } while (Await.sleepMillis(REATTACH_TIMEOUT.toMillis())
-                && replica.isRunning()
-                && !replica.isDetached());
     }
 
     /**

@@ -6,17 +6,17 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.Firmware;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.IntactDisks;
+import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.ColoSecondary;
+import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.migration.MigrationTarget;
-import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
@@ -281,7 +281,7 @@ final class ReplicaStartSequence {
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
         packetFilter.uninstall(replica.taps());
-        packetFilter.install(replica.taps(), false);
+        packetFilter.install(replica.taps());
         throwIfAborted.run();
         packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.getAsLong());
         replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
@@ -302,8 +302,10 @@ final class ReplicaStartSequence {
         var spec = replica.spec();
         prepareForIncomingGuest(
                 (vmSpec, epoch) -> baseEpoch = diskFiles.prepareSecondary(vmSpec, epoch, history),
-                allDiskIndexes(spec),
-                true);
+                allDiskIndexes(spec));
+        if (installation.guestCpu().accelerator().equals("tcg")) {
+            new LockstepRepairs(settings).enableIfProven(LockstepRepair.PAGES, replica);
+        }
         UnflushedOverlays.disableFlushes(replica.files(), clusterVersion);
         var qmp =
                 launchQemu(
@@ -313,8 +315,9 @@ final class ReplicaStartSequence {
                                 replica.manifest(),
                                 replica.files()));
         throwIfAborted.run();
+        LockstepRepairs.requireFlashRepairIfNeeded(replica);
         var pairQmp = new PairQmp(replica.replicaId(), () -> qmp);
-        var address = new ColoSecondary(settings, replica).listen(pairQmp);
+        var address = new ColoSecondary(settings, replica).listen(pairQmp, clusterVersion);
         offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP);
         markPrepared(primary, address);
     }
@@ -324,8 +327,7 @@ final class ReplicaStartSequence {
         prepareForIncomingGuest(
                 (vmSpec, epoch) ->
                         baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),
-                DiskFiles.concurrentlyOpenableIndexes(spec),
-                false);
+                DiskFiles.concurrentlyOpenableIndexes(spec));
         fileAccess.allowDisks(DiskFiles.writableSharedDiskIndexes(spec));
         var qmp = launchTargetQemu(diskFiles.sizesOfDisksOpenedAfterMigration(spec));
         throwIfAborted.run();
@@ -337,10 +339,7 @@ final class ReplicaStartSequence {
     }
 
     /** Sets up storage and network for a QEMU that receives its guest from another server. */
-    private void prepareForIncomingGuest(
-            DiskPreparer preparer,
-            List<Integer> exportedDiskIndexes,
-            boolean dropIncomparableTraffic)
+    private void prepareForIncomingGuest(DiskPreparer preparer, List<Integer> exportedDiskIndexes)
             throws IOException {
         var spec = replica.spec();
         throwIfAborted.run();
@@ -350,19 +349,16 @@ final class ReplicaStartSequence {
                         startStorage(replica.replicaId(), spec, preparer, exportedDiskIndexes);
                     }
                 },
-                () -> createMutedTaps(dropIncomparableTraffic));
+                this::createMutedTaps);
         throwIfAborted.run();
     }
 
     /**
      * Creates tap devices whose output is blocked. They are not attached to their bridges, because
      * the guest still uses its addresses on the primary's server.
-     *
-     * @param dropIncomparableTraffic whether to drop traffic that lockstep cannot compare between
-     *     replicas
      */
-    private void createMutedTaps(boolean dropIncomparableTraffic) {
-        recreateTaps(replica.taps(), dropIncomparableTraffic);
+    private void createMutedTaps() {
+        recreateTaps(replica.taps());
         configureNics();
         packetFilter.mute(replica.taps());
         Taps.bringUp(replica.taps());
@@ -435,7 +431,7 @@ final class ReplicaStartSequence {
         try {
             confined = confinement.shouldConfine();
             replica.saveManifest(replica.manifest().withTaps(taps));
-            createMutedTaps(false);
+            createMutedTaps();
             throwIfAborted.run();
             var qmp = launchTargetQemu(Map.of());
             // Once the memory is sent, only this QEMU may resume the guest (safety rule 24).
@@ -449,11 +445,11 @@ final class ReplicaStartSequence {
         }
     }
 
-    private void recreateTaps(List<String> taps, boolean dropIncomparableTraffic) {
+    private void recreateTaps(List<String> taps) {
         Taps.delete(taps);
         packetFilter.uninstall(taps);
         Taps.create(taps, confined);
-        packetFilter.install(taps, dropIncomparableTraffic);
+        packetFilter.install(taps);
     }
 
     /**
@@ -461,26 +457,19 @@ final class ReplicaStartSequence {
      * VM's previous replica are reused where possible; their output stays blocked.
      */
     private void connectNetwork(VmSpec spec) {
-        boolean dropIncomparableTraffic = spec.level() == ProtectionLevel.SYSTEM;
         recreateTaps(
                 replica.taps().stream()
-                        .filter(tap ->
-                                !(packetFilter.isInstalled(tap, dropIncomparableTraffic)
-                                        && isReusableTap(tap)))
-                        .toList(),
-                dropIncomparableTraffic);
+                        .filter(tap -> !(packetFilter.isInstalled(tap) && isReusableTap(tap)))
+                        .toList());
         configureNics();
         replica.attachTapsToBridges();
     }
 
-    /**
-     * Applies each NIC's IPv6 and VLAN settings, since a reused tap may have had different ones.
-     */
+    /** Applies each NIC's VLAN settings, since a reused tap may have had different ones. */
     private void configureNics() {
         var nics = replica.spec().nics();
         for (int i = 0; i < nics.size(); i++) {
             var tap = replica.taps().get(i);
-            packetFilter.setIpv6Rule(tap, Ipv6Rule.forStandaloneGuest(nics.get(i)));
             VlanPort.recreateDevices(tap, nics.get(i));
         }
     }
@@ -602,6 +591,10 @@ final class ReplicaStartSequence {
         log.info("{} is starting with command line {}", replica.replicaId(), command);
         if (replica.spec().tpmDiskIndex().isPresent()) {
             startTpm(command.contains("-incoming"));
+        }
+        if (firmware() == Firmware.UEFI_SECURE) {
+            // At every level, because the level can be raised while the guest runs.
+            new LockstepRepairs(settings).enableIfProven(LockstepRepair.FLASH, replica);
         }
         fileAccess.initQemuGrants(confined);
         processes.start(Role.QEMU, command);

@@ -86,7 +86,7 @@ function type({ target }) {
   const isOther = target.localName === 'select' && target.value === OTHER;
   if (isOther) typed.add(target.name);
   form = { ...form, [target.name]: isOther ? '' : target.value };
-  if (form.system === 'windows' && (target.name === 'system' || (target.name === 'level' && form.firmware === 'uefi-secure'))) form.firmware = form.level === 'system' ? 'uefi' : 'uefi-secure';
+  if (form.system === 'windows' && target.name === 'system') form.firmware = 'uefi-secure';
   redraw();
 }
 

@@ -1673,7 +1673,7 @@ components:
         screen: {type: boolean, description: 'Add a display adapter, keyboard and mouse. Defaults to true for new VMs'}
         system: {type: string, description: 'Guest OS type: linux (default), or windows, which uses different clock and CPU settings'}
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}
-        firmware: {type: string, description: 'bios (default), uefi, or uefi-secure (UEFI with Secure Boot, not supported at level system)'}
+        firmware: {type: string, description: 'bios (default), uefi, or uefi-secure (UEFI with Secure Boot)'}
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
         vapic: {type: boolean, description: 'Add the option ROM that speeds up 32-bit Windows XP and 2003, but slows down lockstep. Default: false for a new VM, otherwise unchanged'}
@@ -1985,7 +1985,7 @@ components:
         model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
         vhost: {type: boolean, default: false, description: Use vhost-net for a virtio NIC. Not available at level system}
         vlan: {type: integer, format: int32, minimum: 1, maximum: 4094, description: The VLAN ID. The guest sees untagged frames}
-        ipv6: {type: string, description: 'Outgoing IPv6 at level system: dropped (default), or held until the next checkpoint'}
+        ipv6: {type: string, description: 'dropped or held. Accepted for compatibility and ignored: IPv6 works at every level'}
     Adjustment:
       type: object
       description: Omitted fields are left unchanged.

@@ -117,7 +117,7 @@ class VmMappingTest {
     void addsWindowsSpecificWarnings() {
         assertThat(String.join("\n", mapVm(VMX, "br0").warnings()))
                 .contains("BitLocker", "BOOTX64.EFI", "static IP", "boot from SATA", "timeZone")
-                .contains("excludes level system", "'setup.iso'");
+                .contains("'setup.iso'");
         assertThat(mapVm(LINUX_CONFIG + "virtio0: a:b").warnings()).isEmpty();
     }
 

@@ -31,15 +31,6 @@ final class IdleEchoConnection implements AutoCloseable {
         return new IdleEchoConnection(socket, timeoutMillis);
     }
 
-    int remotePort() {
-        return socket.getPort();
-    }
-
-    /** Returns false for port 9, on which the guest reports its boot ID instead of echoing. */
-    boolean hasNumberedReplies() {
-        return socket.getPort() != 9;
-    }
-
     String request(String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
         return readLine();

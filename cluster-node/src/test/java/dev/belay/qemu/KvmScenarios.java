@@ -263,10 +263,9 @@ final class KvmScenarios {
                                         .put("path", "/machine/peripheral/e0/virtio-backend"));
         assertThat(nicStatus.path("vhost-started").asBoolean()).isTrue();
 
-        // At protection level SYSTEM, the packet filter drops IPv6. Use that to check that vhost
-        // does not bypass the filter.
+        // Check that vhost does not bypass the packet filter.
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv6(Duration.ofSeconds(1)));
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(3), ProtectionLevel.SYSTEM);
+        lab.dropIpv6InPacketFilter(lab.a);
         await().atMost(TIMEOUT).until(() -> !lab.isReachableOverIpv6(Duration.ofSeconds(1)));
         awaitReplies();
         testWatchdog(3);
@@ -358,8 +357,6 @@ final class KvmScenarios {
         try (var idleConnection =
                 IdleEchoConnection.connect(lab.guestAddress(), 7, (int) TIMEOUT.toMillis())) {
             idleConnection.verifyEcho();
-            awaitResult(
-                    lab.a.hypervisor().pairs().forceCheckpoint(lab.replicaId(1), lab.replicaId(2)));
             failOver(lab.a, 1, lab.b, 2);
             long deadlineNanos =
                     System.nanoTime()

@@ -15,9 +15,11 @@ import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
 import java.io.Closeable;
 import java.io.IOException;
@@ -63,7 +65,7 @@ final class PairLab implements AutoCloseable {
             a.close();
             throw e;
         }
-        spec = atSystemLevel(a.spec(VM, GUEST_NUMBER, List.of(disk("root"))));
+        spec = a.spec(VM, GUEST_NUMBER, List.of(disk("root"))).withLevel(ProtectionLevel.SYSTEM);
     }
 
     /**
@@ -93,15 +95,6 @@ final class PairLab implements AutoCloseable {
                                 boot.kernel(), boot.initrd(), boot.commandLine() + " " + argument));
     }
 
-    /**
-     * Returns the specification at protection level SYSTEM (lockstep). SYN cookies are forced on,
-     * so that the guest's connections survive repeated failovers.
-     */
-    static VmSpec atSystemLevel(VmSpec spec) {
-        return spec.withKernelBoot(bootWithArgument(spec, "sysctl.net.ipv4.tcp_syncookies=2"))
-                .withLevel(ProtectionLevel.SYSTEM);
-    }
-
     ReplicaId replicaId(int epoch) {
         return a.replicaId(VM, epoch);
     }
@@ -121,6 +114,15 @@ final class PairLab implements AutoCloseable {
 
     boolean isReachableOverIpv6(Duration timeout) {
         return isReachable(guestIpv6Address(), timeout);
+    }
+
+    void dropIpv6InPacketFilter(QemuLab server) {
+        var names = TapNames.of(server.settings);
+        var rule =
+                "insert rule netdev %s %s ether type ip6 drop"
+                        .formatted(names.filterTableName(), names.taps(spec).getFirst());
+        var result = Tool.run(Duration.ofSeconds(30), List.of("nft", rule));
+        assertThat(result.status()).as(result.output()).isZero();
     }
 
     private static boolean isReachable(String host, Duration timeout) {
@@ -240,6 +242,28 @@ final class PairLab implements AutoCloseable {
                 server.hypervisor()
                         .replicas()
                         .stop(replicaId(epoch).vm(), replicaId(epoch).epoch(), StopMode.KILL));
+    }
+
+    /** Returns the server of a replica, for tests in which the servers take turns. */
+    QemuLab serverOf(int epoch) {
+        return epoch % 2 == 1 ? a : b;
+    }
+
+    void enterLockstep(int primaryEpoch) {
+        establishPair(
+                serverOf(primaryEpoch), primaryEpoch, serverOf(primaryEpoch + 1), primaryEpoch + 1);
+    }
+
+    /** Kills the primary, and lets the secondary with the next epoch continue alone. */
+    void failOver(int primaryEpoch) throws IOException, InterruptedException {
+        var survivor = serverOf(primaryEpoch + 1);
+        qemuProcess(serverOf(primaryEpoch), primaryEpoch).destroyForcibly();
+        RealPairTest.awaitEvent(survivor, ReplicaEvent.PeerLost.class);
+        QemuLab.awaitResult(
+                survivor.hypervisor()
+                        .pairs()
+                        .goSolo(replicaId(primaryEpoch + 1), replicaId(primaryEpoch)));
+        kill(serverOf(primaryEpoch), primaryEpoch);
     }
 
     long storedLineCount() throws IOException {

@@ -146,9 +146,11 @@ public final class QemuLab implements AutoCloseable {
      * inside the sandbox, where it could not execute the real binary.
      */
     private static Path writeWatchdogWrapper(Path dir, Path watchdog) {
-        Tool.run(
-                DEFAULT_LEASE_DURATION,
-                List.of("cp", watchdog.resolveSibling("belay-seek.so").toString(), dir.toString()));
+        for (var library : List.of("belay-seek.so", "belay-pages.so", "belay-flash.so")) {
+            Tool.run(
+                    DEFAULT_LEASE_DURATION,
+                    List.of("cp", watchdog.resolveSibling(library).toString(), dir.toString()));
+        }
         return TestProgram.writeScript(
                 dir.resolve("strict-leash"),
                 """

@@ -58,7 +58,7 @@ class RealDiskBorrowingTest {
      * this message every second, and a server aborts the migration if the messages stop.
      */
     private void sendKeepAlive() {
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), lab.spec().level());
+        lab.a.hypervisor().pairs().onCoordinatorContact(lab.replicaId(1));
     }
 
     private void borrowMirrorDisks() {

@@ -155,7 +155,7 @@ class RealDiskComparisonTest {
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(4)));
             diskClient.awaitMoreReplies(10);
             Files.delete(vmDirectory(lab.a).resolve("base.json"));
-            lab.useSpec(PairLab.atSystemLevel(lab.spec()), PairPurpose.LOCKSTEP);
+            lab.useSpec(lab.spec().withLevel(ProtectionLevel.SYSTEM), PairPurpose.LOCKSTEP);
             stepDescription = lab.sync(lab.b, 3, lab.a, 5).getFirst().step();
             System.out.println("measured: " + stepDescription);
             assertThat(parseCopiedKib(stepDescription)).isBetween(1L, DATA_MIB * 1024L / 4);

@@ -479,7 +479,7 @@ class RealMirrorTest {
             diskClient.awaitMoreReplies(10);
             awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
             diskClient.awaitMoreReplies(10);
-            lab.useSpec(PairLab.atSystemLevel(lab.spec()), PairPurpose.LOCKSTEP);
+            lab.useSpec(lab.spec().withLevel(ProtectionLevel.SYSTEM), PairPurpose.LOCKSTEP);
             for (var secondaryEpoch = 3; secondaryEpoch <= 5; secondaryEpoch++) {
                 var timings = lab.sync(lab.a, 1, lab.b, secondaryEpoch);
                 assertThat(timings.getFirst().step()).contains("KiB that had changed");

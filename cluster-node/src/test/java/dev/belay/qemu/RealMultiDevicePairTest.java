@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
+import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
@@ -86,12 +87,11 @@ class RealMultiDevicePairTest {
             makeGuestClockLag();
             awaitCorrectClock();
             lab.sync(lab.a, 1, lab.b, 2);
-            assertThat(
-                            lab.qmp(lab.a, 1)
-                                    .run("query-migrate-parameters")
-                                    .path("x-checkpoint-delay")
-                                    .asInt())
-                    .isLessThanOrEqualTo(LATENCY_BUDGET_MILLIS);
+            await().atMost(Duration.ofMinutes(1))
+                    .untilAsserted(() ->
+                            assertThat(lab.a.hypervisor().inspector().lockstepStatistics())
+                                    .extracting(LockstepStatistics::checkpointIntervalMillis)
+                                    .containsExactly((long) LATENCY_BUDGET_MILLIS));
             awaitReplies(echoClient, secondNicClient, diskClient);
             lab.qemuProcess(lab.a, 1).destroyForcibly();
             takeOver(lab.b, 2, 1);

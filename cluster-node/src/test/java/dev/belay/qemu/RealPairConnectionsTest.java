@@ -1,268 +1,194 @@
 package dev.belay.qemu;
 
-import static dev.belay.qemu.QemuLab.awaitResult;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
-import dev.belay.model.spec.KernelBoot;
-import dev.belay.model.spec.VmSpec;
-import dev.belay.os.Tool;
-import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.replica.ReplicaEvent;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.host.PairSettingsBuilder;
 import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.SocketException;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/**
- * Tests whether new TCP connections survive a lockstep failover. In lockstep, the guest runs on
- * both a primary and a secondary server, and each instance chooses its own TCP sequence numbers.
- * The numbers differ until a checkpoint copies the primary's state to the secondary. These tests
- * need root and the BELAY_* environment variables.
- */
+/** Tests that a real guest with default settings keeps all its connections through takeovers. */
 @Tag("lockstep")
-@Timeout(900)
+@Timeout(1800)
 class RealPairConnectionsTest {
-    private static final int TIMEOUT_MILLIS = 20_000;
-    private static final int CONNECT_INTERVAL_MILLIS = 30;
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final int TIMEOUT_MILLIS = (int) TIMEOUT.toMillis();
+    private static final int TAKEOVERS = Boolean.getBoolean("belay.deep") ? 20 : 4;
+    private static final String HOST_IPV6 = "fd00:213::1";
+    private static final String GUEST_IPV6 = "fd00:213::11";
 
-    @SuppressWarnings("NullAway.Init")
-    private PairLab lab;
+    /** A bridge port that stays up, as the clients' own link would during a takeover. */
+    private static final String SPARE_PORT = "qtspare" + ProcessHandle.current().pid();
 
-    private final List<IdleEchoConnection> connections = new ArrayList<>();
-
-    /** The server that currently runs the guest. */
-    @SuppressWarnings("NullAway.Init")
-    private QemuLab primary;
-
-    /** Identifies the primary's replica. The secondary has the next epoch. */
-    private int primaryEpoch = 1;
-
-    @BeforeEach
-    void openLab() throws IOException {
-        lab = new PairLab();
-        primary = lab.a;
+    private static void startGuest(PairLab lab) throws Exception {
+        QemuLab.ip(
+                "link",
+                "add",
+                SPARE_PORT,
+                "up",
+                "master",
+                lab.a.bridge,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                SPARE_PORT + "p");
+        QemuLab.ip("link", "set", SPARE_PORT + "p", "up", "arp", "off");
+        QemuLab.ip("address", "add", HOST_IPV6 + "/64", "dev", lab.a.bridge, "nodad");
+        lab.useDataDisk(PairLab.disk("data"), PairPurpose.LOCKSTEP);
+        lab.start(lab.a, 1);
+        lab.runInGuest("ip address add " + GUEST_IPV6 + "/64 dev eth0");
     }
 
     @AfterEach
-    void closeLab() throws IOException {
-        for (var connection : connections) {
-            connection.close();
-        }
-        lab.close();
+    void removeSparePort() {
+        QemuLab.ip("link", "delete", SPARE_PORT);
     }
 
+    private static ShortConnections openConnections(PairLab lab) throws IOException {
+        return new ShortConnections(
+                List.of(lab.guestAddress(), GUEST_IPV6), List.of(lab.a.hostAddress(), HOST_IPV6));
+    }
+
+    /** Every second takeover runs beside a busy loop. */
     @Test
-    void newConnectionsSurviveRepeatedFailovers() throws Exception {
-        lab.start(primary, primaryEpoch);
-        try (var serverSocket =
-                new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
-            serverSocket.setSoTimeout(TIMEOUT_MILLIS);
-            // Connect to the guest's control port before lockstep starts. The greeting on that port
-            // would differ between the servers and trigger a checkpoint.
-            var controlConnection =
-                    track(IdleEchoConnection.connect(lab.guestAddress(), 9, TIMEOUT_MILLIS));
-            controlConnection.readLine();
-            for (var round = 1; round <= 2; round++) {
-                establishLockstep();
-                for (var i = 0; i < 2; i++) {
-                    var outbound = track(openFromGuest(controlConnection, serverSocket));
-                    var startNanos = System.nanoTime();
-                    outbound.verifyEcho();
-                    System.out.printf(
-                            "measured: first reply from the guest after %d ms%n",
-                            (System.nanoTime() - startNanos) / 1_000_000);
-                }
-                suspendPeriodicCheckpoints();
-                for (var i = 0; i < 6; i++) {
-                    var inbound =
-                            track(
-                                    IdleEchoConnection.connect(
-                                            lab.guestAddress(), 7, TIMEOUT_MILLIS));
-                    if (i % 2 == 0) {
-                        inbound.verifyEcho();
+    void noConnectionBreaksInRepeatedTakeovers() throws Exception {
+        try (var lab = new PairLab()) {
+            startGuest(lab);
+            try (var connections = openConnections(lab);
+                    var writer = new SequenceCheckingClient(lab.guestAddress(), 8);
+                    var answered = new ChainedReplyClient(GUEST_IPV6);
+                    var waiting = new ChainedReplyClient(lab.guestAddress())) {
+                for (int epoch = 1; epoch <= TAKEOVERS; epoch++) {
+                    var load =
+                            new ProcessBuilder(
+                                            "sh",
+                                            "-c",
+                                            epoch % 2 == 0 ? "while :; do :; done" : ":")
+                                    .start();
+                    try {
+                        lab.enterLockstep(epoch);
+                        connections.awaitMore(40);
+                        answered.roundTrip();
+                        waiting.send("");
+                        lab.failOver(epoch);
+                        answered.roundTrip();
+                        waiting.receive();
+                        writer.awaitMoreReplies(2);
+                    } finally {
+                        load.destroyForcibly();
                     }
-                    Thread.sleep(CONNECT_INTERVAL_MILLIS);
                 }
-                var unusedOutbound =
-                        List.of(
-                                openFromGuest(controlConnection, serverSocket),
-                                openFromGuest(controlConnection, serverSocket));
-                failOver();
-                verifyEchoConnections();
-                assertSurvivedOrReopened(serverSocket, unusedOutbound);
+                connections.finish();
+                System.out.printf(
+                        "measured: %s connections in %d takeovers%n",
+                        connections.opened, TAKEOVERS);
+                assertThat(connections.failures).isEmpty();
             }
-            establishLockstep();
-            failOver();
-            verifyEchoConnections();
         }
     }
 
-    /** Uses a guest without the recommended setting {@code tcp_syncookies=2}. */
+    /** The control for the test above: the primary's output bypasses the relay. */
     @Test
-    void connectionsOpenedBeforeCheckpointSurviveWithoutSynCookies() throws Exception {
-        lab.useSpec(withoutForcedSynCookies(lab.spec()));
-        lab.start(primary, primaryEpoch);
-        establishLockstep();
-        suspendPeriodicCheckpoints();
-        for (var i = 0; i < 3; i++) {
-            track(IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS)).verifyEcho();
+    void connectionsBreakIfOutputIsNotHeld() throws Exception {
+        var noPeriodicCheckpoints =
+                PairSettingsBuilder.builder(PairSettings.DEFAULT)
+                        .checkpointDelay(TIMEOUT)
+                        .latencyBudget(TIMEOUT)
+                        .build();
+        try (var lab = new PairLab(noPeriodicCheckpoints)) {
+            startGuest(lab);
+            try (var connections = openConnections(lab)) {
+                lab.enterLockstep(1);
+                lab.qmp(lab.a, 1).removeObjects(List.of("redire1-0"));
+                connections.awaitMore(40);
+                assertThat(connections.failures).isEmpty();
+                lab.failOver(1);
+                await().atMost(TIMEOUT.multipliedBy(2))
+                        .until(() -> !connections.failures.isEmpty());
+            }
         }
-        forceCheckpoint();
-        failOver();
-        verifyEchoConnections();
-        establishLockstep();
-        failOver();
-        verifyEchoConnections();
     }
 
     /**
-     * If a checkpoint interrupts the handshake, the secondary has the wrong sequence numbers until
-     * the next checkpoint.
+     * The guest reaches its own second NIC over a VLAN, because the host may have no VLAN support.
      */
     @Test
-    void connectionOpenedAcrossCheckpointSurvivesIfGuestHasReplied() throws Exception {
-        lab.start(primary, primaryEpoch);
-        establishLockstep();
-        suspendPeriodicCheckpoints();
-        var connection = track(connectAcrossCheckpoint());
-        connection.verifyEcho();
-        failOver();
-        connection.verifyEcho();
-    }
-
-    /** Opens a connection, and drops the handshake's final ACK until a checkpoint has completed. */
-    private IdleEchoConnection connectAcrossCheckpoint() throws IOException {
-        var table = "inet " + lab.a.bridge;
-        runNft(
-                "table %s { chain out { type filter hook output priority 0; ip daddr %s tcp flags == ack drop; }; }"
-                        .formatted(table, lab.guestAddress()));
-        try {
-            var connection = IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS);
-            forceCheckpoint();
-            return connection;
-        } finally {
-            runNft("delete table " + table);
-        }
-    }
-
-    private static void runNft(String command) {
-        var result = Tool.run(Duration.ofMillis(TIMEOUT_MILLIS), List.of("nft", command));
-        assertThat(result.status()).as(result.output()).isZero();
-    }
-
-    private void forceCheckpoint() {
-        awaitResult(
-                primary.hypervisor()
-                        .pairs()
-                        .forceCheckpoint(
-                                lab.replicaId(primaryEpoch), lab.replicaId(primaryEpoch + 1)));
-    }
-
-    private static VmSpec withoutForcedSynCookies(VmSpec spec) {
-        var boot = spec.kernelBoot().orElseThrow();
-        return spec.withKernelBoot(
-                Optional.of(
-                        new KernelBoot(
-                                boot.kernel(),
-                                boot.initrd(),
-                                boot.commandLine().replace("syncookies=2", "syncookies=1"))));
-    }
-
-    private IdleEchoConnection track(IdleEchoConnection connection) {
-        connections.add(connection);
-        return connection;
-    }
-
-    private void verifyEchoConnections() throws IOException {
-        for (var connection : connections) {
-            if (connection.hasNumberedReplies()) {
-                connection.verifyEcho();
+    void udpAndVlanTagsWorkAcrossTakeover() throws Exception {
+        try (var lab = new PairLab();
+                var udp = new DatagramSocket()) {
+            var secondNic = new NicSpec(lab.a.bridge, "52:54:00:78:01:11", Optional.empty());
+            lab.useSpec(lab.spec().withNics(List.of(lab.spec().nics().getFirst(), secondNic)));
+            startGuest(lab);
+            lab.runInGuest(
+                    "guestd udp & cd /modules/vlan; for m in $(cat order); do insmod $m.ko; done;"
+                            + " sysctl -w net.ipv6.conf.default.accept_dad=0;"
+                            + " for n in 0 1; do vconfig add eth$n 5 && ip link set eth$n.5 up; done;"
+                            + " ip address add fe80::2/64 dev eth1.5; until netstat -lnu | grep -q :7; do :; done");
+            udp.setSoTimeout(TIMEOUT_MILLIS);
+            try (var tagged = IdleEchoConnection.connect(lab.guestAddress(), 10, TIMEOUT_MILLIS)) {
+                lab.enterLockstep(1);
+                assertThat(tagged.request("echo ready; exec nc fe80::2%eth0.5 7"))
+                        .isEqualTo("ready");
+                tagged.verifyEcho();
+                var fragmented = "x".repeat(4000);
+                assertThat(exchange(udp, lab.guestAddress(), fragmented))
+                        .isEqualTo("1 " + fragmented);
+                assertThat(exchange(udp, GUEST_IPV6, "a")).isEqualTo("2 a");
+                lab.failOver(1);
+                lab.enterLockstep(2);
+                tagged.verifyEcho();
+                assertThat(exchange(udp, lab.guestAddress(), "b")).isEqualTo("3 b");
             }
         }
     }
 
-    /** Makes the guest open a connection to the test, without sending any data. */
-    private IdleEchoConnection openFromGuest(
-            IdleEchoConnection controlConnection, ServerSocket serverSocket) throws IOException {
-        assertThat(
-                        controlConnection.request(
-                                "!dial " + lab.a.hostAddress() + " " + serverSocket.getLocalPort()))
-                .isEqualTo("dialed");
-        return new IdleEchoConnection(serverSocket.accept(), TIMEOUT_MILLIS);
+    private static String exchange(DatagramSocket socket, String host, String text)
+            throws IOException {
+        socket.send(
+                new DatagramPacket(
+                        text.getBytes(US_ASCII), text.length(), InetAddress.getByName(host), 7));
+        var reply = new DatagramPacket(new byte[8192], 8192);
+        socket.receive(reply);
+        return new String(reply.getData(), 0, reply.getLength(), US_ASCII);
     }
 
-    /**
-     * Asserts that each connection either survived the failover, or was reset and reopened from the
-     * same port. The guest opened these connections just before the failover. Opening a connection
-     * triggers no checkpoint, and no data was sent. A connection therefore survives only if an
-     * unrelated checkpoint copied it to the secondary.
-     */
-    private void assertSurvivedOrReopened(
-            ServerSocket serverSocket, List<IdleEchoConnection> unusedOutbound) throws IOException {
-        var resetPorts = new ArrayList<Integer>();
-        for (var connection : unusedOutbound) {
-            try {
-                connection.verifyEcho();
-                track(connection);
-            } catch (SocketException e) {
-                assertThat(e).hasMessageContaining("reset");
-                resetPorts.add(connection.remotePort());
-                connection.close();
+    @Test
+    void identicalRepliesNeedNoCheckpoint() throws Exception {
+        int rounds = 1000;
+        try (var lab = new PairLab()) {
+            startGuest(lab);
+            lab.enterLockstep(1);
+            try (var ipv4 = IdleEchoConnection.connect(lab.guestAddress(), 7, TIMEOUT_MILLIS);
+                    var ipv6 = IdleEchoConnection.connect(GUEST_IPV6, 7, TIMEOUT_MILLIS)) {
+                var micros = new long[2][rounds];
+                for (int request = 0; request < 2 * rounds; request++) {
+                    long startNanos = System.nanoTime();
+                    (request % 2 == 0 ? ipv4 : ipv6).verifyEcho();
+                    micros[request % 2][request / 2] = (System.nanoTime() - startNanos) / 1000;
+                }
+                Stream.of(micros).forEach(Arrays::sort);
+                var statistics = lab.a.hypervisor().inspector().lockstepStatistics().getFirst();
+                System.out.printf(
+                        "measured: median round trip %d us on IPv4, %d us on IPv6; %s%n",
+                        micros[0][rounds / 2], micros[1][rounds / 2], statistics);
+                assertThat(statistics.divergedCheckpoints()).isLessThan(rounds / 4);
             }
         }
-        var reopenedPorts = new ArrayList<Integer>();
-        while (reopenedPorts.size() < resetPorts.size()) {
-            var connection = track(new IdleEchoConnection(serverSocket.accept(), TIMEOUT_MILLIS));
-            reopenedPorts.add(connection.remotePort());
-            connection.verifyEcho();
-        }
-        assertThat(reopenedPorts).containsExactlyInAnyOrderElementsOf(resetPorts);
-    }
-
-    private QemuLab secondary() {
-        return primary == lab.a ? lab.b : lab.a;
-    }
-
-    private void establishLockstep() {
-        lab.sync(primary, primaryEpoch, secondary(), primaryEpoch + 1);
-    }
-
-    /**
-     * Makes the checkpoint interval very long, and waits for the checkpoint that was already
-     * scheduled.
-     */
-    private void suspendPeriodicCheckpoints() throws InterruptedException {
-        var initialCount = primary.hypervisor().checkpointCount(lab.replicaId(primaryEpoch));
-        lab.qmp(primary, primaryEpoch)
-                .run(
-                        "migrate-set-parameters",
-                        QmpClient.arguments().put("x-checkpoint-delay", 30_000));
-        for (var deadlineNanos = System.nanoTime() + TIMEOUT_MILLIS * 1_000_000L;
-                primary.hypervisor().checkpointCount(lab.replicaId(primaryEpoch)) == initialCount;
-                Thread.sleep(5)) {
-            assertThat(System.nanoTime()).isLessThan(deadlineNanos);
-        }
-    }
-
-    /** Kills the primary, and lets the secondary continue alone ("go solo"). */
-    private void failOver() throws Exception {
-        var survivor = secondary();
-        lab.qemuProcess(primary, primaryEpoch).destroyForcibly();
-        RealPairTest.awaitEvent(survivor, ReplicaEvent.PeerLost.class);
-        awaitResult(
-                survivor.hypervisor()
-                        .pairs()
-                        .goSolo(lab.replicaId(primaryEpoch + 1), lab.replicaId(primaryEpoch)));
-        primary = survivor;
-        primaryEpoch++;
     }
 }

@@ -3,12 +3,10 @@ package dev.belay.spec;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.feature.vm.AddressConflicts;
 import dev.belay.http.Caller;
 import dev.belay.http.Json;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -157,24 +155,12 @@ class CloudInitReaderTest {
     }
 
     @Test
-    void warnsAboutDuplicateAddressAndIpv6OnlyNetwork() {
+    void warnsAboutDuplicateAddress() {
         var web = ((SpecParser.Parsed) parse(Map.of("address", "192.0.2.7/24"))).spec();
         assertThat(
                         AddressConflicts.warnings(
                                 web.withName(new VmName("clone")), Stream.of(web), Caller.ROOT))
                 .hasSize(1);
-        for (boolean dhcp : List.of(true, false)) {
-            var spec =
-                    ((SpecParser.Parsed)
-                                    parse(
-                                            Map.of(
-                                                    "networkConfig",
-                                                    "version: 2\nethernets: {e: {addresses: ['fd00::7/64'], dhcp4: %s}}"
-                                                            .formatted(dhcp))))
-                            .spec();
-            assertThat(VmLevels.ipv6OnlyWarning(spec.withLevel(ProtectionLevel.SYSTEM)).isEmpty())
-                    .isEqualTo(dhcp);
-        }
     }
 
     @Test

@@ -72,8 +72,7 @@ record LabGuests(LabHandle lab) {
      * Creates a test VM and waits until its guest responds. A boot timeout of zero skips the wait.
      *
      * <p>Lockstep (level {@code SYSTEM}) is enabled only after that wait, because an emulated guest
-     * cannot boot reliably in lockstep. A booting guest modifies its own code, but the secondary
-     * QEMU would keep running its cached translations of the old code.
+     * boots faster without it.
      */
     Guest createVm(TestVm vm) {
         return vm.level().equals("SYSTEM") && !vm.bootTimeout().isZero()

@@ -25,7 +25,7 @@ public record TestVm(
         Duration bootTimeout,
         boolean fastPath) {
     public static final String KERNEL_OPTIONS =
-            "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 cryptomgr.notests";
+            "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable cryptomgr.notests";
 
     private static final int DISK_MIB = 64;
     private static final Duration DEFAULT_BOOT_TIMEOUT = Duration.ofSeconds(60);

@@ -7,7 +7,6 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairOperations;
@@ -59,17 +58,12 @@ final class UnsupportedReplication implements PairOperations {
     }
 
     @Override
-    public CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
-        return unsupported();
-    }
-
-    @Override
     public boolean onPeerSilent(ReplicaId replica) {
         return true;
     }
 
     @Override
-    public void setProtectionLevel(ReplicaId replica, ProtectionLevel level) {}
+    public void onCoordinatorContact(ReplicaId replica) {}
 
     @Override
     public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {}

@@ -77,13 +77,6 @@ public sealed interface ReplicaCommand {
         }
     }
 
-    /**
-     * Takes a lockstep checkpoint before a planned handover to the secondary. The entity receives
-     * {@code SwitchoverReady} even if the checkpoint fails.
-     */
-    record TakeCheckpoint(ReplicaId replicaId, ReplicaId secondary, boolean userRequested)
-            implements ReplicaCommand {}
-
     /** Tells the hypervisor that this pair's lockstep has been committed to the journal. */
     record RecordLockstep(ReplicaId replicaId, ReplicaId peer) implements ReplicaCommand {}
 

@@ -211,12 +211,13 @@ public final class ReplicaStateMachine {
                                     Transition.of(
                                             state,
                                             new ReplicaCommand.InsertIsos(replicaId, drives)));
-            // No state check is needed here, because the hypervisor itself checks that the replica
-            // is in lockstep. The entity gets a reply even if the checkpoint fails.
+            // With the relay, a secondary can take over at any time.
             case VmAction.ForceCheckpoint(_, var secondary, var userRequested) ->
                     Transition.of(
                             state,
-                            new ReplicaCommand.TakeCheckpoint(replicaId, secondary, userRequested));
+                            new ReplicaCommand.NotifyEntity(
+                                    new VmInput.SwitchoverReady(
+                                            replicaId, secondary, userRequested)));
         };
     }
 

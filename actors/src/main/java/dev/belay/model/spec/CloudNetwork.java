@@ -2,7 +2,6 @@ package dev.belay.model.spec;
 
 import java.util.List;
 import java.util.Optional;
-import java.util.regex.Pattern;
 
 /**
  * A guest's network configuration for cloud-init. In a VM specification, these fields are part of
@@ -19,11 +18,6 @@ public record CloudNetwork(
         Optional<String> address,
         Optional<String> gateway,
         List<String> dns) {
-    private static final Pattern IPV6_SETTING =
-            Pattern.compile("::|dhcp6|static6|ipv6_|:\\p{XDigit}{1,4}/\\d");
-    private static final Pattern IPV4_SETTING =
-            Pattern.compile(
-                    "(?i)\\d\\.\\d{1,3}\\.\\d{1,3}\\.\\d|dhcp4\\W{1,9}(true|yes|on)|type\\W{1,9}dhcp4?\\b");
 
     public static final CloudNetwork NONE =
             new CloudNetwork(
@@ -40,12 +34,5 @@ public record CloudNetwork(
     /** Returns the static address without its prefix length. */
     public Optional<String> ip() {
         return address.map(cidr -> cidr.replaceFirst("/.*", ""));
-    }
-
-    /** Returns whether {@code networkConfig} has IPv6 settings but no IPv4 settings. */
-    public boolean configuresOnlyIpv6() {
-        return networkConfig
-                .filter(IPV6_SETTING.asPredicate().and(IPV4_SETTING.asPredicate().negate()))
-                .isPresent();
     }
 }

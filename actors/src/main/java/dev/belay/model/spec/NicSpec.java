@@ -11,7 +11,7 @@ import java.util.Optional;
  *     configure it
  * @param vhost whether the kernel's vhost-net, rather than QEMU, forwards the packets
  * @param vlan the VLAN ID with which the server tags the frames; the guest sees no tags
- * @param ipv6 how IPv6 traffic is handled while the VM runs on two servers in lockstep
+ * @param ipv6 ignored; kept for compatibility
  */
 public record NicSpec(
         String bridge,
@@ -46,9 +46,5 @@ public record NicSpec(
 
     public NicSpec withVlan(int id) {
         return new NicSpec(bridge, mac, address, model, vhost, Optional.of(id), ipv6);
-    }
-
-    public NicSpec withIpv6(Ipv6 mode) {
-        return new NicSpec(bridge, mac, address, model, vhost, vlan, mode);
     }
 }

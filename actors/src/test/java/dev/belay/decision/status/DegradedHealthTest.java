@@ -40,14 +40,9 @@ class DegradedHealthTest {
                 .isEqualTo(Health.HEALTHY);
     }
 
-    /** Lockstep slows IPv6 greatly, so the operator gets a warning (a concern). */
     @Test
-    void ipv6OnlyGuestInLockstepNeedsAttention() {
-        assertThat(healthWithGuestAddresses("fd00::7").concerns())
-                .singleElement()
-                .satisfies(concern ->
-                        assertThat(concern.explanation()).contains("IPv6", "--level component"));
-        assertThat(healthWithGuestAddresses("fd00::7", "192.0.2.7").concerns()).isEmpty();
+    void ipv6OnlyGuestInLockstepIsHealthy() {
+        assertThat(healthWithGuestAddresses("fd00::7").concerns()).isEmpty();
     }
 
     private static HealthSummary healthWithGuestAddresses(String... addresses) {

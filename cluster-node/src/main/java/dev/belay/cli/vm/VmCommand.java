@@ -315,7 +315,7 @@ public final class VmCommand extends ApiCommand {
     @Command(
             description = {
                 "Change a VM's protection level without interrupting the guest or its connections.",
-                "restart, component: the VM restarts on another server if its server fails. With component, the VM also keeps running if a disk or uplink fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nLockstep compares only IPv4 traffic. It drops frames that the guest tags with a VLAN, and drops IPv6 unless the NIC has 'ipv6: held'. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive a second failover. When the guest opens a connection, the first data is delayed until the next checkpoint. If a failover occurs before then, the guest must reconnect."
+                "restart, component: the VM restarts on another server if its server fails. With component, the VM also keeps running if a disk or uplink fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nIn lockstep, each new TCP connection waits for one checkpoint, typically tens of milliseconds."
             })
     int protect(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,

@@ -1,6 +1,5 @@
 package dev.belay.qemu.host;
 
-import dev.belay.decision.replica.CheckpointDelayPolicy;
 import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
@@ -12,13 +11,9 @@ import java.util.Optional;
  * sync first copies the VM from the primary server to its peer. In lockstep, checkpoints then copy
  * the guest's state repeatedly.
  *
- * @param checkpointDelay the initial interval between periodic checkpoints, capped by the VM's
- *     latency budget. Short intervals cost performance, because each checkpoint pauses the guest
- *     for tens of milliseconds. Long intervals prolong stalls, because an unresponsive peer can
- *     block the guest until the next checkpoint.
- * @param checkpointDelayBounds the range within which the checkpoint interval is adjusted
- * @param latencyBudget how long guest output may wait for the next checkpoint, unless the VM sets
- *     its own budget
+ * @param checkpointDelay the time until the first periodic checkpoint, capped by the latency budget
+ * @param checkpointDelayBounds the range of the interval between later ones
+ * @param latencyBudget the interval between periodic checkpoints, unless the VM sets its own
  * @param pollInterval how often each pair member checks its connections to its peer
  * @param hangTimeout how long QEMU may take to reply to an out-of-band command. The value is
  *     generous so that a busy server is not mistaken for a failed server.
@@ -35,7 +30,7 @@ import java.util.Optional;
 @RecordBuilder
 public record PairSettings(
         Duration checkpointDelay,
-        CheckpointDelayPolicy.Bounds checkpointDelayBounds,
+        DelayBounds checkpointDelayBounds,
         Duration latencyBudget,
         Duration pollInterval,
         Duration hangTimeout,
@@ -45,10 +40,12 @@ public record PairSettings(
         Duration heartbeatTimeout,
         Duration peerFlushInterval,
         Optional<Path> selfTestResultsDir) {
+    public record DelayBounds(Duration shortest, Duration longest) {}
+
     public static final PairSettings DEFAULT =
             new PairSettings(
                     Duration.ofMillis(400),
-                    new CheckpointDelayPolicy.Bounds(Duration.ofMillis(100), Duration.ofSeconds(1)),
+                    new DelayBounds(Duration.ofMillis(100), Duration.ofSeconds(1)),
                     Duration.ofMillis(400),
                     Duration.ofMillis(40),
                     Duration.ofMillis(1500),
@@ -63,13 +60,21 @@ public record PairSettings(
             of(
                     Duration.ofMillis(100),
                     DEFAULT.checkpointDelayBounds(),
-                    DEFAULT.latencyBudget(),
+                    Duration.ofMillis(100),
                     DEFAULT.mirrorTimeout(),
                     DEFAULT.heartbeatTimeout(),
                     Optional.empty());
 
     public Duration latencyBudgetFor(VmSpec spec) {
         return spec.latencyBudgetMillis().map(Duration::ofMillis).orElse(latencyBudget);
+    }
+
+    public Duration checkpointInterval(VmSpec spec) {
+        return Duration.ofMillis(
+                Math.clamp(
+                        latencyBudgetFor(spec).toMillis(),
+                        checkpointDelayBounds.shortest().toMillis(),
+                        checkpointDelayBounds.longest().toMillis()));
     }
 
     public Duration initialCheckpointDelay(VmSpec spec) {
@@ -79,7 +84,7 @@ public record PairSettings(
 
     public static PairSettings of(
             Duration checkpointDelay,
-            CheckpointDelayPolicy.Bounds checkpointDelayBounds,
+            DelayBounds checkpointDelayBounds,
             Duration latencyBudget,
             Duration mirrorTimeout,
             Duration heartbeatTimeout,

@@ -1,150 +1,119 @@
 package dev.belay.qemu.lockstep;
 
-import dev.belay.decision.replica.CheckpointDelayPolicy;
+import dev.belay.model.VmName;
+import dev.belay.qemu.relay.RelayStatus;
+import dev.belay.replica.LockstepStatistics;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
 
 /**
- * Tracks a lockstep primary's checkpoints by observing QEMU's STOP and RESUME events. This class is
- * thread-safe.
- *
- * <p>QEMU's checkpoint delay sets the interval from one STOP to the next. In measurements, QEMU
- * kept to that interval within about 30 ms. If a checkpoint comes sooner, either Belay forced it,
- * or the outputs of the primary and the secondary diverged.
+ * Computes a primary's {@link LockstepStatistics} from QEMU's STOP and RESUME events and the
+ * relay's counters. This class is thread-safe.
  */
 public final class CheckpointTracker {
-    private static final int HISTORY_SIZE = 64;
-    private static final long JITTER_NANOS = 40_000_000;
-    private static final double JITTER_FRACTION = 0.15;
+    private static final long PERIOD_NANOS = 5_000_000_000L;
+    private static final long NANOS_PER_MILLI = 1_000_000;
+    private static final int MAX_PAUSES_PER_PERIOD = 1000;
 
     /** Allows for checkpoints that are occasionally late on a busy machine. */
-    private static final long OVERDUE_MARGIN_NANOS = 500_000_000;
+    private static final long OVERDUE_MARGIN_NANOS = 200_000_000;
 
-    private record Checkpoint(
-            long stoppedAtNanos, long resumedAtNanos, boolean causedByDivergence) {
-        private long pauseNanos() {
-            return resumedAtNanos - stoppedAtNanos;
-        }
-    }
+    private final VmName vm;
+    private final Duration interval;
+    private final Duration latencyBudget;
 
-    /** Ordered from oldest to newest. */
-    private final Deque<Checkpoint> history = new ArrayDeque<>();
-
-    private long delayNanos;
-    private long lastStopNanos = -1;
+    private final List<Long> pausesInPeriod = new ArrayList<>();
+    private long periodStartNanos;
     private long lastEventNanos = System.nanoTime();
-
-    /** The start of the checkpoint in progress, or -1 while the guest runs. */
-    private long currentStopNanos = -1;
-
-    private boolean isNextStopForced;
-    private boolean isStoppedForDivergence;
-    private long checkpointCount;
-    private long divergenceCount;
+    private boolean isPaused;
+    private long pauseCount;
     private long totalPausedNanos;
 
-    public CheckpointTracker(Duration delay) {
-        this.delayNanos = delay.toNanos();
-    }
+    private RelayStatus firstStatus = RelayStatus.INITIAL;
+    private RelayStatus statusAtPeriodStart = RelayStatus.INITIAL;
+    private RelayStatus latestStatus = RelayStatus.INITIAL;
+    private Duration longestCheckpoint = Duration.ZERO;
+    private Optional<LockstepStatistics> lastPeriod = Optional.empty();
 
-    /** Records a new delay. Setting the delay makes QEMU take a checkpoint immediately. */
-    synchronized void onDelayChanged(Duration delay) {
-        delayNanos = delay.toNanos();
-        isNextStopForced = true;
-    }
-
-    /** Marks the next checkpoint as forced by Belay, so that it does not count as a divergence. */
-    synchronized void onCheckpointForced() {
-        isNextStopForced = true;
-    }
-
-    /** Records the delay that QEMU already uses. The next checkpoint is not marked as forced. */
-    synchronized void recordExistingDelay(Duration delay) {
-        delayNanos = delay.toNanos();
-    }
-
-    /**
-     * Returns whether a periodic checkpoint is overdue. QEMU 11.1 and earlier schedule checkpoints
-     * by the wall clock. If that clock jumps back, checkpoints stop until it catches up, and any
-     * output that is waiting for a checkpoint stays blocked.
-     */
-    synchronized boolean isOverdue(long nowNanos) {
-        return currentStopNanos < 0
-                && nowNanos - lastEventNanos > delayNanos + OVERDUE_MARGIN_NANOS;
+    public CheckpointTracker(VmName vm, Duration interval, Duration latencyBudget) {
+        this.vm = vm;
+        this.interval = interval;
+        this.latencyBudget = latencyBudget;
     }
 
     public synchronized void onQmpEvent(String eventName, long nowNanos) {
-        lastEventNanos = nowNanos;
-        if (eventName.equals("STOP")) {
-            isStoppedForDivergence =
-                    lastStopNanos >= 0
-                            && nowNanos - lastStopNanos < minPeriodicIntervalNanos()
-                            && !isNextStopForced;
-            isNextStopForced = false;
-            currentStopNanos = nowNanos;
-            lastStopNanos = nowNanos;
-        } else if (eventName.equals("RESUME") && currentStopNanos >= 0) {
-            history.addLast(new Checkpoint(currentStopNanos, nowNanos, isStoppedForDivergence));
-            if (history.size() > HISTORY_SIZE) {
-                history.removeFirst();
+        if (isPaused && eventName.equals("RESUME")) {
+            pauseCount++;
+            totalPausedNanos += nowNanos - lastEventNanos;
+            if (pausesInPeriod.size() < MAX_PAUSES_PER_PERIOD) {
+                pausesInPeriod.add((nowNanos - lastEventNanos) / NANOS_PER_MILLI);
             }
-            checkpointCount++;
-            divergenceCount += isStoppedForDivergence ? 1 : 0;
-            totalPausedNanos += nowNanos - currentStopNanos;
-            currentStopNanos = -1;
+        }
+        isPaused = eventName.equals("STOP");
+        lastEventNanos = nowNanos;
+    }
+
+    public synchronized void onRelayStatus(RelayStatus status, long nowNanos) {
+        latestStatus = status;
+        longestCheckpoint = Collections.max(List.of(longestCheckpoint, status.longestCheckpoint()));
+        if (lastPeriod.isEmpty()) {
+            firstStatus = status;
+            statusAtPeriodStart = status;
+        }
+        if (lastPeriod.isEmpty() || nowNanos - periodStartNanos >= PERIOD_NANOS) {
+            lastPeriod = Optional.of(summarizePeriod(nowNanos - periodStartNanos));
+            pausesInPeriod.clear();
+            periodStartNanos = nowNanos;
+            statusAtPeriodStart = status;
         }
     }
 
-    private double minPeriodicIntervalNanos() {
-        return delayNanos - Math.max(JITTER_NANOS, JITTER_FRACTION * delayNanos);
+    private LockstepStatistics summarizePeriod(long lengthNanos) {
+        var pauses =
+                pausesInPeriod.isEmpty() ? List.of(0L) : pausesInPeriod.stream().sorted().toList();
+        long count = latestStatus.checkpoints() - statusAtPeriodStart.checkpoints();
+        long bytes = latestStatus.sentBytes() - statusAtPeriodStart.sentBytes();
+        return new LockstepStatistics(
+                vm,
+                0,
+                0,
+                0,
+                Optional.of(latestStatus.sentBytes() - firstStatus.sentBytes()),
+                Math.round(count * 10e9 / lengthNanos) / 10.0,
+                pauses.get(pauses.size() / 2),
+                pauses.getLast(),
+                count == 0 ? Optional.empty() : Optional.of(bytes / count),
+                interval.toMillis(),
+                latencyBudget.toMillis());
     }
 
-    public synchronized long checkpointCount() {
-        return checkpointCount;
-    }
-
-    synchronized long divergenceCount() {
-        return divergenceCount;
-    }
-
-    synchronized long pausedMillis() {
-        return totalPausedNanos / 1_000_000;
+    /** Returns the current totals, with the other values from the last period of five seconds. */
+    public synchronized Optional<LockstepStatistics> statistics() {
+        return lastPeriod.map(period ->
+                period.withTotals(
+                        pauseCount,
+                        latestStatus.onDemandCheckpoints() - firstStatus.onDemandCheckpoints(),
+                        totalPausedNanos / NANOS_PER_MILLI));
     }
 
     /**
-     * Returns the count, the divergence count and the median pause of the checkpoints that ended
-     * after the given time.
+     * Returns how many checkpoints the secondary has loaded, which a RESUME event does not prove.
      */
-    synchronized CheckpointDelayPolicy.Sample sampleSince(long sinceNanos) {
-        var checkpoints =
-                history.stream()
-                        .filter(checkpoint -> checkpoint.resumedAtNanos() > sinceNanos)
-                        .toList();
-        return new CheckpointDelayPolicy.Sample(
-                checkpoints.size(),
-                (int) checkpoints.stream().filter(Checkpoint::causedByDivergence).count(),
-                Duration.ofNanos(
-                        checkpoints.stream()
-                                .mapToLong(Checkpoint::pauseNanos)
-                                .sorted()
-                                .skip(checkpoints.size() / 2)
-                                .findFirst()
-                                .orElse(0)));
+    public synchronized long checkpointCount() {
+        return latestStatus.checkpoints();
     }
 
-    /** Returns the longest pause that ended after the given time or is still in progress. */
-    public synchronized Duration longestPause(long sinceNanos, long nowNanos) {
-        long currentMillis = currentStopNanos < 0 ? 0 : (nowNanos - currentStopNanos) / 1_000_000;
-        return Duration.ofMillis(Math.max(currentMillis, maxPauseMillisSince(sinceNanos)));
+    /** Returns the longest time that a checkpoint has held the guest's I/O since the last call. */
+    public synchronized Duration takeLongestCheckpoint() {
+        var longest = longestCheckpoint;
+        longestCheckpoint = Duration.ZERO;
+        return longest;
     }
 
-    synchronized long maxPauseMillisSince(long sinceNanos) {
-        return history.stream()
-                        .filter(checkpoint -> checkpoint.resumedAtNanos() > sinceNanos)
-                        .mapToLong(Checkpoint::pauseNanos)
-                        .max()
-                        .orElse(0)
-                / 1_000_000;
+    public synchronized boolean isOverdue(long nowNanos) {
+        return !isPaused && nowNanos - lastEventNanos > interval.toNanos() + OVERDUE_MARGIN_NANOS;
     }
 }

@@ -5,6 +5,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.relay.RelayOptions;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
@@ -13,10 +14,15 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
 
 /** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
 public final class ColoSecondary {
     private static final int MAX_PORT_ATTEMPTS = 5;
+
+    /** From this cluster version on, every primary has a relay. */
+    private static final int RELAY_CLUSTER_VERSION = 4;
 
     private final QemuSettings settings;
     private final Replica replica;
@@ -30,7 +36,14 @@ public final class ColoSecondary {
         this.diskCount = replica.spec().disks().size();
     }
 
-    public PairAddress listen(PairQmp qmp) {
+    public PairAddress listen(PairQmp qmp, int clusterVersion) {
+        if (clusterVersion < RELAY_CLUSTER_VERSION) {
+            addRewriters(qmp);
+        }
+        replica.spec()
+                .uefiVariablesDiskIndex()
+                .ifPresent(index ->
+                        qmp.switchDiskTo(index, PairQemuArguments.checkpointedNodeName(index)));
         var host = settings.nbdAddress();
         qmp.setMigrationCapabilities(true, "x-colo", "return-path");
         qmp.run(
@@ -47,7 +60,45 @@ public final class ColoSecondary {
                             parsePort(chardevs.getOrDefault(chardevIds.get(0), "")),
                             parsePort(chardevs.getOrDefault(chardevIds.get(1), ""))));
         }
+        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
+            int markerPort =
+                    parsePort(chardevs.getOrDefault(PairQemuArguments.markerId(nicIndex), ""));
+            nicPorts.add(new PairAddress.NicPorts(markerPort, nicPorts.get(nicIndex).compare()));
+        }
         return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, nicPorts);
+    }
+
+    /** Decodes the ports that {@link #listen} has published. */
+    public static List<RelayOptions.SecondaryNic> nicPorts(PairAddress address, int nicCount) {
+        var ports = address.nics();
+        return IntStream.range(0, nicCount)
+                .mapToObj(nic ->
+                        new RelayOptions.SecondaryNic(
+                                ports.get(nic).mirror(),
+                                ports.get(nic).compare(),
+                                ports.size() > nicCount ? ports.get(nicCount + nic).mirror() : 0))
+                .toList();
+    }
+
+    /** A primary of Belay 0.3.0 has no relay, and needs its TCP sequence numbers translated. */
+    private void addRewriters(PairQmp qmp) {
+        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
+            qmp.run(
+                    "object-add",
+                    QmpClient.arguments()
+                            .put("qom-type", "filter-rewriter")
+                            .put("id", PairQemuArguments.rewriterId(nicIndex))
+                            .put("netdev", "hn" + nicIndex)
+                            .put("vnet_hdr_support", true));
+        }
+    }
+
+    /** Call this before confirming lockstep. Only a relay connects to the marker ports. */
+    public static void removeRewritersIfRelayed(PairQmp qmp, int nicCount) {
+        if (qmp.chardevs().getOrDefault(PairQemuArguments.markerId(0), "").contains("<->")) {
+            qmp.removeObjects(
+                    IntStream.range(0, nicCount).mapToObj(PairQemuArguments::rewriterId).toList());
+        }
     }
 
     /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */

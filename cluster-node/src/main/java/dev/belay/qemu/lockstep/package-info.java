@@ -1,4 +1,4 @@
-/** Checkpoints and packet comparison for lockstep, which uses QEMU's COLO feature. */
+/** Connects QEMU's COLO feature to the lockstep relay, and measures checkpoints. */
 @NullMarked
 package dev.belay.qemu.lockstep;
 

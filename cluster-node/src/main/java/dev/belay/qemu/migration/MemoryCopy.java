@@ -26,13 +26,20 @@ public final class MemoryCopy {
             Set.of("failed", "cancelled", "completed", "none");
 
     private final PairQmp qmp;
-    private final PairAddress peerAddress;
+    private final String uri;
     private final String extraMigrationCapability;
     private long bandwidthLimit;
 
     public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraMigrationCapability) {
+        this(
+                qmp,
+                PairQemuArguments.migrationUri(peerAddress.host(), peerAddress.migrationPort()),
+                extraMigrationCapability);
+    }
+
+    public MemoryCopy(PairQmp qmp, String uri, String extraMigrationCapability) {
         this.qmp = qmp;
-        this.peerAddress = peerAddress;
+        this.uri = uri;
         this.extraMigrationCapability = extraMigrationCapability;
     }
 
@@ -54,13 +61,7 @@ public final class MemoryCopy {
                 parameters
                         .put("max-bandwidth", bandwidthLimit)
                         .put("downtime-limit", downtimeLimitMillis(0)));
-        qmp.run(
-                "migrate",
-                QmpClient.arguments()
-                        .put(
-                                "uri",
-                                PairQemuArguments.migrationUri(
-                                        peerAddress.host(), peerAddress.migrationPort())));
+        qmp.run("migrate", QmpClient.arguments().put("uri", uri));
         var passCount = 1;
         while (true) {
             checkAborted.run();

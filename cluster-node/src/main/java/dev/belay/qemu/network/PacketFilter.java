@@ -1,19 +1,15 @@
 package dev.belay.qemu.network;
 
-import static java.util.stream.Collectors.joining;
-
 import dev.belay.os.BootClock;
 import dev.belay.os.Threads;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.FilterDelayEstimator;
 import dev.belay.replica.HypervisorException;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -23,8 +19,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongUnaryOperator;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,11 +30,6 @@ import org.slf4j.LoggerFactory;
  * <p>An ingress chain on each tap device drops all packets unless the tap is in the nftables set
  * {@code open}. The kernel removes each tap from that set by the time the permission expires. A
  * QEMU that resumes after that time cannot transmit, even before its watchdog reacts.
- *
- * <p>In lockstep, QEMU's COLO runs the guest on two servers and compares the output of the two
- * instances. COLO lets through any traffic that it cannot compare. To block that traffic, the tap
- * is put in <em>compared-only</em> mode. This mode passes only compared traffic, ARP, RARP, and the
- * IPv6 frames that the tap's {@link Ipv6Rule} allows (safety rule 23).
  *
  * <p>The rules use the {@code netdev} family, whose ingress hook sees packets before the bridge
  * does. Every kernel with nftables has that family.
@@ -54,9 +43,6 @@ public final class PacketFilter {
             "Install the nftables package, run the node as root, and use a kernel with NF_TABLES_NETDEV.";
 
     private static final int MAX_ATTEMPTS = 3;
-
-    /** QEMU uses RARP to announce a guest's new location. */
-    private static final String ETHERTYPE_RARP = "0x8035";
 
     /** A special deadline that marks a tap as closed regardless of lease grants. */
     private static final long MUTED = -1;
@@ -81,14 +67,8 @@ public final class PacketFilter {
      */
     private final Map<String, Long> deadlines = new ConcurrentHashMap<>();
 
-    /**
-     * Whether each tap is in compared-only mode. A tap registered with {@link #reattach} has no
-     * entry, and keeps the mode that the previous node process set.
-     */
-    private final Map<String, Boolean> comparedOnlyByTap = new ConcurrentHashMap<>();
-
-    private final Map<String, Ipv6Rule> ipv6Rules = new ConcurrentHashMap<>();
-    private final Map<String, PacketFilterExitHook> exitHooks = new ConcurrentHashMap<>();
+    /** The taps whose rules this process has written, as opposed to the previous node process. */
+    private final Set<String> installedTaps = ConcurrentHashMap.newKeySet();
 
     private final AtomicBoolean renewalRequested = new AtomicBoolean();
     private final ReentrantLock lock = new ReentrantLock();
@@ -121,25 +101,21 @@ public final class PacketFilter {
                                 + "'.");
     }
 
-    /**
-     * Installs the filter on existing taps, which start out closed.
-     *
-     * @param comparedOnly whether to drop traffic that COLO does not compare
-     */
-    public void install(Collection<String> taps, boolean comparedOnly) {
+    /** Installs the filter on existing taps, which start out closed. */
+    public void install(Collection<String> taps) {
         if (taps.isEmpty()) {
             return;
         }
         taps.forEach(tap -> {
             deadlines.put(tap, CLOSED);
-            comparedOnlyByTap.put(tap, comparedOnly);
+            installedTaps.add(tap);
         });
         lock.lock();
         try {
             var result = runNft(chainCommands(taps));
             if (!result.isSuccess()) {
                 taps.forEach(deadlines::remove);
-                taps.forEach(comparedOnlyByTap::remove);
+                taps.forEach(installedTaps::remove);
                 throw new HypervisorException(
                         "Cannot set up the VM's packet filter: " + result.errorMessage(), true);
             }
@@ -148,15 +124,13 @@ public final class PacketFilter {
         }
     }
 
-    /** Returns whether this process has set up the filter on the tap in the given mode. */
-    public boolean isInstalled(String tap, boolean comparedOnly) {
-        return deadlines.containsKey(tap)
-                && Boolean.valueOf(comparedOnly).equals(comparedOnlyByTap.get(tap));
+    /** Returns whether this process has set up the filter on the tap. */
+    public boolean isInstalled(String tap) {
+        return installedTaps.contains(tap);
     }
 
     /** Blocks all output until the taps are opened again. The filter stays installed. */
     public void closeTaps(Collection<String> taps) {
-        cancelCloseTapsAtExit(taps);
         close(taps, _ -> CLOSED);
     }
 
@@ -208,38 +182,6 @@ public final class PacketFilter {
                 });
     }
 
-    /**
-     * Arranges for the taps to close as soon as this process exits or hangs, rather than when the
-     * lease expires. This applies until {@link #cancelCloseTapsAtExit} is called or the guest
-     * terminates.
-     */
-    public void closeTapsAtExit(Collection<String> taps, Duration hangTimeout) {
-        cancelCloseTapsAtExit(taps);
-        if (taps.isEmpty()) {
-            return;
-        }
-        try {
-            var exitHook = PacketFilterExitHook.install(table, taps, hangTimeout);
-            taps.forEach(tap -> exitHooks.put(tap, exitHook));
-        } catch (IOException e) {
-            log.warn(
-                    "Packet filter for {} will stay open until the lease expires if this process exits",
-                    taps,
-                    e);
-        }
-    }
-
-    /**
-     * Lets the taps stay open until the lease expires, even if this process exits. Returns
-     * immediately.
-     */
-    public void cancelCloseTapsAtExit(Collection<String> taps) {
-        taps.stream()
-                .map(exitHooks::remove)
-                .filter(Objects::nonNull)
-                .forEach(PacketFilterExitHook::cancel);
-    }
-
     private boolean isOpen(String tap) {
         return deadlines.getOrDefault(tap, CLOSED) > CLOSED;
     }
@@ -270,51 +212,27 @@ public final class PacketFilter {
                                 oldDeadline == MUTED ? Long.valueOf(CLOSED) : oldDeadline));
     }
 
-    public void setPassOnlyComparedTraffic(Collection<String> taps, boolean comparedOnly) {
+    /**
+     * Rewrites the rules of reattached taps, without opening or closing them. The rules of Belay
+     * 0.3.0 drop IPv6 and VLAN traffic at level system.
+     */
+    public void updateRules(Collection<String> taps) {
         lock.lock();
         try {
-            var tapsToChange =
+            var outdatedTaps =
                     taps.stream()
                             .filter(deadlines::containsKey)
-                            .filter(tap -> !isInstalled(tap, comparedOnly))
+                            .filter(tap -> !isInstalled(tap))
                             .toList();
-            if (tapsToChange.isEmpty()) {
+            if (outdatedTaps.isEmpty()) {
                 return;
             }
-            var result = runNft(chainCommands(tapsToChange, _ -> comparedOnly));
+            var result = runNft(chainCommands(outdatedTaps));
             if (!result.isSuccess()) {
                 throw new HypervisorException(
-                        "Cannot change which traffic (such as IPv6) the VM's packet filter allows: "
-                                + result.errorMessage(),
-                        true);
+                        "Cannot update the VM's packet filter: " + result.errorMessage(), true);
             }
-            tapsToChange.forEach(tap -> comparedOnlyByTap.put(tap, comparedOnly));
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    /** Sets the IPv6 rule that applies whenever the tap is in compared-only mode. */
-    public void setIpv6Rule(String tap, Ipv6Rule rule) {
-        lock.lock();
-        try {
-            var previousRule = ipv6Rules.getOrDefault(tap, Ipv6Rule.DROP);
-            ipv6Rules.put(tap, rule);
-            // Rewrite the chain only if the tap is in compared-only mode. The mode of a reattached
-            // tap is not recorded, so it is inferred from the previous rule: HOLD implies
-            // compared-only mode.
-            if (previousRule == rule
-                    || !(isInstalled(tap, true) || previousRule == Ipv6Rule.HOLD)) {
-                return;
-            }
-            var result = runNft(chainCommands(List.of(tap)));
-            if (!result.isSuccess()) {
-                ipv6Rules.put(tap, previousRule);
-                throw new HypervisorException(
-                        "Cannot change the IPv6 rules of the VM's packet filter: "
-                                + result.errorMessage(),
-                        true);
-            }
+            installedTaps.addAll(outdatedTaps);
         } finally {
             lock.unlock();
         }
@@ -472,10 +390,6 @@ public final class PacketFilter {
     }
 
     private String chainCommands(Collection<String> taps) {
-        return chainCommands(taps, tap -> comparedOnlyByTap.getOrDefault(tap, true));
-    }
-
-    private String chainCommands(Collection<String> taps, Predicate<String> comparedOnly) {
         var lines = new StringBuilder();
         lines.append("add table netdev %s\n".formatted(table));
         lines.append("add set netdev %s open { type ifname; flags timeout; }\n".formatted(table));
@@ -484,28 +398,11 @@ public final class PacketFilter {
                     """
                     add chain netdev %1$s %2$s { type filter hook ingress device "%2$s" priority -500; policy drop; }
                     flush chain netdev %1$s %2$s
-                    %3$sadd rule netdev %1$s %2$s iifname @open accept
+                    add rule netdev %1$s %2$s iifname @open accept
                     """
-                            .formatted(
-                                    table,
-                                    tap,
-                                    comparedOnly.test(tap) ? uncomparedTrafficRules(tap) : ""));
+                            .formatted(table, tap));
         }
         return lines.toString();
-    }
-
-    /**
-     * Returns the rules that drop traffic which COLO does not compare. This includes VLAN-tagged
-     * IPv4, whose outer EtherType is not IP.
-     */
-    private String uncomparedTrafficRules(String tap) {
-        return Stream.concat(
-                        ipv6Rules.getOrDefault(tap, Ipv6Rule.DROP).rules().stream(),
-                        Stream.of(
-                                "ether type != ip ether type != arp ether type != %s counter drop"
-                                        .formatted(ETHERTYPE_RARP)))
-                .map(rule -> "add rule netdev %s %s %s\n".formatted(table, tap, rule))
-                .collect(joining());
     }
 
     /**
@@ -513,13 +410,11 @@ public final class PacketFilter {
      * send through them.
      */
     public void uninstall(Collection<String> taps) {
-        cancelCloseTapsAtExit(taps);
         lock.lock();
         try {
             for (var tap : taps) {
                 deadlines.remove(tap);
-                comparedOnlyByTap.remove(tap);
-                ipv6Rules.remove(tap);
+                installedTaps.remove(tap);
                 // Errors are ignored, because some kernels remove a tap's chain and its entry in
                 // the "open" set when the tap is deleted.
                 openSet.remove(List.of(tap));
@@ -531,12 +426,10 @@ public final class PacketFilter {
     }
 
     public void destroy() {
-        cancelCloseTapsAtExit(exitHooks.keySet());
         lock.lock();
         try {
             deadlines.clear();
-            comparedOnlyByTap.clear();
-            ipv6Rules.clear();
+            installedTaps.clear();
             runNft("add table netdev %1$s\ndelete table netdev %1$s\n".formatted(table));
         } finally {
             lock.unlock();

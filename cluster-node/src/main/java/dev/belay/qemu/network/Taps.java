@@ -167,7 +167,7 @@ public final class Taps {
         }
     }
 
-    public static int deviceIndex(String device) throws IOException {
+    private static int deviceIndex(String device) throws IOException {
         return readSysfsInt(device, "ifindex");
     }
 

@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 final class GuestDelayMonitor {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
     private static final Duration WRITE_BUDGET = Duration.ofMillis(50);
-    private static final Duration PAUSE_BUDGET = Duration.ofMillis(300);
+    private static final Duration CHECKPOINT_BUDGET = Duration.ofMillis(300);
     private static final Duration QUERY_TIMEOUT = Duration.ofMinutes(1);
     private static final int WINDOW_SECONDS = 10;
     private static final int MIN_DELAYED_SECONDS = 3;
@@ -48,15 +48,14 @@ final class GuestDelayMonitor {
 
     /** Blocks until the pair ends. */
     void run() {
-        long sampleStartNanos = System.nanoTime();
         while (Await.sleepMillis(INTERVAL.toMillis())
                 && member.replica().isConsideredRunning()
                 && !member.peerLossHandler().isLeavingPair()) {
             var write = meanWriteTime();
-            long now = System.nanoTime();
-            var pause = member.checkpoints().longestPause(sampleStartNanos, now);
-            sampleStartNanos = now;
-            overBudget = write.compareTo(WRITE_BUDGET) > 0 || pause.compareTo(PAUSE_BUDGET) > 0;
+            var checkpoint = member.checkpoints().takeLongestCheckpoint();
+            overBudget =
+                    write.compareTo(WRITE_BUDGET) > 0
+                            || checkpoint.compareTo(CHECKPOINT_BUDGET) > 0;
             // QEMU counts a write only when it completes, so a long write stands for several
             // samples.
             delayedSeconds.add(overBudget ? Math.max(1, write.toSeconds()) : 0);

@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
@@ -8,12 +9,14 @@ import dev.belay.os.Await;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.lockstep.ColoNicFilters;
+import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
-import dev.belay.qemu.lockstep.Ipv6HoldFilter;
+import dev.belay.qemu.lockstep.RelayFilters;
+import dev.belay.qemu.lockstep.RelayProcess;
 import dev.belay.qemu.migration.MemoryCopy;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.relay.RelayOptions;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
@@ -22,7 +25,6 @@ import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -34,15 +36,16 @@ import java.util.stream.Stream;
  * block.
  */
 public final class LockstepSync {
-    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+    /** With this delay, QEMU nearly always has a request pending, which the relay withholds. */
+    private static final int REQUEST_DELAY_MILLIS = 10;
 
     private final QemuSettings settings;
     private final Manifest manifest;
     private final PairQmp qmp;
     private final PairAddress peerAddress;
     private final Epoch secondaryEpoch;
-    private final ColoNicFilters nicFilters;
-    private final Ipv6HoldFilter ipv6HoldFilter;
+    private final RelayFilters nicFilters;
+    private final RelayProcess relay;
     private final int diskCount;
     private final DiskSyncJobs diskSync;
     private final MemoryCopy memoryCopy;
@@ -57,17 +60,15 @@ public final class LockstepSync {
             SyncContext context) {
         var replica = member.replica();
         var state = member.state();
-        this.ipv6HoldFilter = member.ipv6HoldFilter();
+        this.relay = member.relay();
         this.settings = settings;
         this.manifest = replica.manifest();
         this.qmp = member.qmp();
         this.peerAddress = state.secondaryAddress();
         this.secondaryEpoch = state.peer().epoch();
-        this.nicFilters =
-                new ColoNicFilters(
-                        qmp, peerAddress, manifest.spec().nics().size(), replica.files());
+        this.nicFilters = new RelayFilters(qmp, manifest.spec().nics().size());
         this.diskCount = manifest.spec().disks().size();
-        this.memoryCopy = new MemoryCopy(qmp, peerAddress, "x-colo");
+        this.memoryCopy = new MemoryCopy(qmp, "unix:" + relay.files().migrationSocket(), "x-colo");
         this.dirtyTrackingWorkaround = new DirtyTrackingWorkaround(qmp);
         this.throwIfAborted = throwIfAborted;
         this.context = context;
@@ -78,7 +79,7 @@ public final class LockstepSync {
                         qmp,
                         secondaryEpoch,
                         manifest.spec().mirroredDiskIndexes(),
-                        diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch),
+                        this::initialSyncNodeName,
                         (diskIndex, node) ->
                                 PairQemuArguments.secondaryDiskNode(node, diskIndex, peerAddress));
     }
@@ -89,50 +90,65 @@ public final class LockstepSync {
         var progress = newProgressTracker(SyncStage.DISKS, memoryBytes);
         diskSync.start(peerAddress, progress, throwIfAborted);
         lapTimer.lap(diskSync.awaitReady(progress, throwIfAborted));
-        connectNics();
-        prepareSwitchover();
+        startRelay();
+        nicFilters.connect(relay.files());
+        qmp.runAll(IntStream.range(0, diskCount).mapToObj(this::connectDiskCommand));
+        dirtyTrackingWorkaround.detectEmulation();
         copyMemory();
         lapTimer.lap("copied the memory");
         enterLockstep();
         lapTimer.lap("paused the guest and established lockstep");
+        qmp.deleteBlockNodes(
+                IntStream.range(0, diskCount).mapToObj(this::initialSyncNodeName).toList());
         return lapTimer.timings();
     }
 
-    private void connectNics() throws IOException {
-        nicFilters.connect();
-        var connected =
-                Await.until(
-                        CONNECT_TIMEOUT,
-                        () -> {
-                            throwIfAbortedOrDiskSyncFailed();
-                            return nicFilters.disconnectedChardevs().isEmpty();
-                        });
-        if (!connected) {
-            throw new HypervisorException(
-                    "the NIC filters cannot connect to the other server: "
-                            + nicFilters.disconnectedChardevs(),
-                    true);
-        }
+    /** The initial sync has its own connections, so that its data need not pass the relay. */
+    private String initialSyncNodeName(int diskIndex) {
+        return PairQemuArguments.initialSyncNodeName(diskIndex, secondaryEpoch);
+    }
+
+    private void startRelay() throws IOException {
+        var spec = manifest.spec();
+        relay.start(
+                new RelayOptions(
+                        relay.files(),
+                        manifest.qemu().orElseThrow().program().pid(),
+                        qmp.hasObject(PairQemuArguments.rewriterId(0)),
+                        settings.pairs().initialCheckpointDelay(spec),
+                        settings.pairs().checkpointInterval(spec),
+                        peerAddress.host(),
+                        peerAddress.migrationPort(),
+                        peerAddress.nbdPort(),
+                        ColoSecondary.nicPorts(peerAddress, spec.nics().size())),
+                throwIfAborted);
     }
 
     /**
-     * Does as much setup as possible while the guest is running, to shorten the pause in the last
-     * step.
+     * The TPM's disk bypasses the relay. It is written even during a checkpoint, and holding half
+     * of such a request would block the secondary.
      */
-    private void prepareSwitchover() throws IOException {
-        ipv6HoldFilter.start();
-        nicFilters.prepare();
-        dirtyTrackingWorkaround.detectEmulation();
+    private Command connectDiskCommand(int diskIndex) {
+        var node =
+                PairQemuArguments.secondaryDiskNode(
+                        PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch),
+                        diskIndex,
+                        peerAddress);
+        if (!manifest.spec().disks().get(diskIndex).isTpm()) {
+            node.putObject("server")
+                    .put("type", "unix")
+                    .put("path", relay.files().diskSocket().toString());
+        }
+        return new Command("blockdev-add", node);
+    }
+
+    static ObjectNode requestDelay() {
+        return QmpClient.arguments().put("x-checkpoint-delay", REQUEST_DELAY_MILLIS);
     }
 
     private void copyMemory() {
         memoryCopy.copyUntilSwitchover(
-                QmpClient.arguments()
-                        .put(
-                                "x-checkpoint-delay",
-                                settings.pairs()
-                                        .initialCheckpointDelay(manifest.spec())
-                                        .toMillis()),
+                requestDelay(),
                 newProgressTracker(SyncStage.MEMORY, 0),
                 this::throwIfAbortedOrDiskSyncFailed);
     }
@@ -155,7 +171,7 @@ public final class LockstepSync {
         context.reportProgress(SyncStage.LOCKSTEP, 0);
         // Activate the NIC filters first, because client packets reach the secondary only while
         // those filters are active.
-        nicFilters.activate();
+        nicFilters.startCapturing();
         diskSync.removeBitmaps();
         diskSync.finish();
         qmp.runAll(IntStream.range(0, diskCount).boxed().flatMap(this::diskReplicationCommands));

@@ -3,7 +3,6 @@ package dev.belay.qemu.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
-import dev.belay.qemu.lockstep.RewriterFlusher;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.PairListener;
 import dev.belay.qemu.replication.PairQmp;
@@ -24,9 +23,6 @@ public final class PairEventHandler implements PairListener {
     private final PairMember member;
     private final PeerLossHandler peerLossHandler;
 
-    /** Releases the TCP segments that QEMU's filter-rewriter queued while the guest was paused. */
-    private final RewriterFlusher rewriterFlusher;
-
     /**
      * QEMU throttles error events: for each block node, it reports only the last error within this
      * interval. A later read error can therefore hide a write error.
@@ -45,7 +41,6 @@ public final class PairEventHandler implements PairListener {
     PairEventHandler(PairMember member, PeerLossHandler peerLossHandler) {
         this.member = member;
         this.peerLossHandler = peerLossHandler;
-        this.rewriterFlusher = new RewriterFlusher(member.replica().taps());
     }
 
     /** Records that the primary's guest is about to write to both disk copies. */
@@ -71,9 +66,6 @@ public final class PairEventHandler implements PairListener {
             }
             case "QUORUM_REPORT_BAD" -> onQuorumChildError(data);
             case "STOP", "RESUME" -> {
-                if (name.equals("RESUME")) {
-                    rewriterFlusher.flush();
-                }
                 if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
                     member.checkpoints().onQmpEvent(name, System.nanoTime());
                 }

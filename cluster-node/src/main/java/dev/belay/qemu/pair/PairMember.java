@@ -9,8 +9,7 @@ import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.CheckpointTracker;
-import dev.belay.qemu.lockstep.CheckpointTuner;
-import dev.belay.qemu.lockstep.Ipv6HoldFilter;
+import dev.belay.qemu.lockstep.RelayProcess;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
@@ -64,16 +63,13 @@ public final class PairMember {
     private final PacketFilter packetFilter;
     private final Consumer<ReplicaEvent> listener;
     private final CheckpointTracker checkpoints;
-    private final CheckpointTuner checkpointTuner;
     private final Takeover takeover;
     private final Duration sharedDiskPause;
-    private final Duration heartbeatTimeout;
     private final PairMonitor monitor;
     private final GuestDelayMonitor delayMonitor;
     private final PairVouching vouching;
     private final PeerLossHandler peerLossHandler;
     private final PairEventHandler eventHandler;
-    private final Ipv6HoldFilter ipv6HoldFilter;
     private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
     private volatile PairState state;
     private volatile boolean hasBegunBorrowing;
@@ -99,7 +95,6 @@ public final class PairMember {
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.diskCopies = diskCopies;
         this.sharedDiskPause = settings.sharedDiskPause();
-        this.heartbeatTimeout = settings.pairs().heartbeatTimeout();
         this.packetFilter = packetFilter;
         this.listener = listener;
         this.state = state;
@@ -108,11 +103,12 @@ public final class PairMember {
         }
         this.peerLossHandler = new PeerLossHandler(this, diskCopies, packetFilter, listener);
         this.eventHandler = new PairEventHandler(this, peerLossHandler);
-        this.ipv6HoldFilter = new Ipv6HoldFilter(replica, qmp, packetFilter);
-        this.checkpoints = new CheckpointTracker(settings.pairs().checkpointDelay());
-        this.checkpointTuner =
-                new CheckpointTuner(replica, qmp, settings.pairs(), state, checkpoints);
-        this.monitor = new PairMonitor(this, settings.pairs(), checkpointTuner, listener);
+        this.checkpoints =
+                new CheckpointTracker(
+                        replica.replicaId().vm(),
+                        settings.pairs().checkpointInterval(replica.spec()),
+                        settings.pairs().latencyBudgetFor(replica.spec()));
+        this.monitor = new PairMonitor(this, settings.pairs(), listener);
         this.delayMonitor = new GuestDelayMonitor(this, listener);
         this.vouching = new PairVouching(this, monitor, packetFilter);
         this.takeover = new Takeover(replica, qmp, diskCopies, monitor::isLockstepObserved);
@@ -150,9 +146,8 @@ public final class PairMember {
         return takeover;
     }
 
-    /** Returns the filter that holds back the guest's IPv6 packets until the next checkpoint. */
-    public Ipv6HoldFilter ipv6HoldFilter() {
-        return ipv6HoldFilter;
+    public RelayProcess relay() {
+        return new RelayProcess(replica.files().relay());
     }
 
     NbdClient openPeerDisk(int diskIndex) throws IOException {
@@ -209,7 +204,7 @@ public final class PairMember {
      */
     public Optional<LockstepStatistics> statistics() {
         return state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
-                ? checkpointTuner.statistics()
+                ? checkpoints.statistics()
                 : Optional.empty();
     }
 
@@ -229,7 +224,6 @@ public final class PairMember {
             packetFilter.mute(replica.taps());
         }
         peerLossHandler.restoreFromMarker();
-        blockOutputAtExitIfLeading();
         monitor.start();
         if (!state.isSecondary() && state.secondaryAddress().purpose() != PairPurpose.MIGRATION) {
             Thread.ofVirtual().name("delay-" + replica.replicaId().vm()).start(delayMonitor::run);
@@ -239,22 +233,6 @@ public final class PairMember {
     /** Returns whether the guest waited too long for writes or checkpoints in the last second. */
     public boolean isOverBudget() {
         return delayMonitor.isOverBudget();
-    }
-
-    /**
-     * Arranges for a lockstep primary's network output to be blocked when this JVM exits or hangs,
-     * because the secondary then takes over. Lockstep does not hold back ARP packets, so an
-     * unblocked primary would keep attracting client traffic (safety rule 23).
-     */
-    private void blockOutputAtExitIfLeading() {
-        synchronized (transitionLock) {
-            if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
-                    && !peerLossHandler.isLeavingPair()) {
-                // The output must be blocked before the secondary's own timeout has passed.
-                packetFilter.closeTapsAtExit(
-                        replica.taps(), heartbeatTimeout.multipliedBy(3).dividedBy(4));
-            }
-        }
     }
 
     void transitionTo(PairState.Stage stage) throws IOException {
@@ -289,7 +267,6 @@ public final class PairMember {
             replica.tpmSaver().forceSave();
         }
         transitionTo(stage);
-        blockOutputAtExitIfLeading();
         peerLossHandler.throwIfSyncFailed();
     }
 
@@ -315,17 +292,11 @@ public final class PairMember {
             if (state.isSecondary()) {
                 ChecksumProvider.stopOfferingChecksums(replica);
             }
-            if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
-                packetFilter.cancelCloseTapsAtExit(replica.taps());
-            }
         }
     }
 
     public void becomeStandalone() throws IOException {
         beginLeavingPair();
-        if (!state.isSecondary() && state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP) {
-            ipv6HoldFilter.stop();
-        }
         PairState.delete(replica.files());
         replica.setPairRole(new PairRole.Alone(), null);
     }
@@ -355,15 +326,6 @@ public final class PairMember {
                 && Await.sleepMillis(100)) {
             throwIfAborted.run();
         }
-    }
-
-    /** Forces a checkpoint and blocks until it completes. Throws on timeout. */
-    public void forceCheckpoint() {
-        if (state.stage() != PairState.Stage.LOCKSTEP_PRIMARY || peerLossHandler.isLeavingPair()) {
-            throw new HypervisorException(
-                    replica.replicaId() + " is not a lockstep primary.", false);
-        }
-        checkpointTuner.forceCheckpoint();
     }
 
     /**

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.PairSettings;
-import dev.belay.qemu.lockstep.CheckpointTuner;
+import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.lockstep.HugePages;
 import dev.belay.qemu.mirror.MirrorMonitor;
 import dev.belay.qemu.qmp.QmpClient;
@@ -39,12 +39,10 @@ final class PairMonitor {
 
     private final PairMember member;
     private final PairSettings settings;
-    private final CheckpointTuner tuner;
+    private final RelayMonitor relayMonitor;
     private final Consumer<ReplicaEvent> listener;
     private final AtomicBoolean statusPollPending = new AtomicBoolean();
-    private final AtomicBoolean writeCheckPending = new AtomicBoolean();
     private final AtomicBoolean pingPending = new AtomicBoolean();
-    private final AtomicBoolean tunerBusy = new AtomicBoolean();
     private volatile boolean hung;
 
     /** Whether QEMU has reported to this process that it is in lockstep. */
@@ -52,14 +50,10 @@ final class PairMonitor {
 
     private volatile boolean hugePagesRequested;
 
-    PairMonitor(
-            PairMember member,
-            PairSettings settings,
-            CheckpointTuner tuner,
-            Consumer<ReplicaEvent> listener) {
+    PairMonitor(PairMember member, PairSettings settings, Consumer<ReplicaEvent> listener) {
         this.member = member;
         this.settings = settings;
-        this.tuner = tuner;
+        this.relayMonitor = new RelayMonitor(member, settings.hangTimeout());
         this.listener = listener;
     }
 
@@ -78,7 +72,12 @@ final class PairMonitor {
                     () -> RollingBitmaps.rollPeriodically(member, settings.peerFlushInterval()));
         }
         switch (member.state().secondaryAddress().purpose()) {
-            case LOCKSTEP -> threadBuilder.start(this::monitorLockstep);
+            case LOCKSTEP -> {
+                threadBuilder.start(this::monitorLockstep);
+                if (!member.state().isSecondary()) {
+                    threadBuilder.start(relayMonitor::run);
+                }
+            }
             case MIRROR -> {
                 if (!member.state().isSecondary()) {
                     threadBuilder.start(this::monitorMirror);
@@ -91,7 +90,6 @@ final class PairMonitor {
 
     private void monitorLockstep() {
         var nextPingAt = TimeMark.now();
-        var nextTuningAt = nextPingAt;
         var pollsWithoutReply = 0;
         while (member.replica().isConsideredRunning()
                 && Await.sleepMillis(settings.pollInterval().toMillis())
@@ -115,42 +113,11 @@ final class PairMonitor {
                 ping(client);
             }
             if (!member.peerLossHandler().isPeerLost()
+                    && (member.state().isSecondary() || !lockstepObserved)
                     && statusPollPending.compareAndSet(false, true)) {
                 pollStatus(client);
             }
-            if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
-                if (!member.peerLossHandler().isPeerLost()
-                        && writeCheckPending.compareAndSet(false, true)) {
-                    checkPeerWrites(client);
-                }
-                if (nextTuningAt.hasPassed() && tunerBusy.compareAndSet(false, true)) {
-                    nextTuningAt = TimeMark.after(CheckpointTuner.POLL_INTERVAL);
-                    runTunerTask(tuner::poll);
-                } else if (!member.peerLossHandler().isPeerLost()
-                        && tuner.isCheckpointOverdue()
-                        && tunerBusy.compareAndSet(false, true)) {
-                    runTunerTask(tuner::forceCheckpoint);
-                }
-            }
         }
-    }
-
-    private void runTunerTask(Runnable task) {
-        Thread.ofVirtual()
-                .name("governor-" + member.replica().replicaId().vm())
-                .start(() -> {
-                    try {
-                        task.run();
-                    } catch (RuntimeException e) {
-                        // Failures of the pair are detected elsewhere, and the next poll retries.
-                        log.debug(
-                                "{}: could not measure checkpoints",
-                                member.replica().replicaId(),
-                                e);
-                    } finally {
-                        tunerBusy.set(false);
-                    }
-                });
     }
 
     /**
@@ -181,24 +148,6 @@ final class PairMonitor {
         listener.accept(new ReplicaEvent.Hung(member.replica().replicaId(), reason));
     }
 
-    /**
-     * Checks whether a write has failed on the secondary, which would invalidate its disk copy.
-     * QEMU acknowledges such a write and reports the failure only when queried (block/replication.c
-     * in QEMU 11.1 and earlier).
-     */
-    private void checkPeerWrites(QmpClient client) {
-        client.execute(
-                        "query-xen-replication-status",
-                        QmpClient.arguments(),
-                        PairQmp.DEFAULT_TIMEOUT)
-                .whenComplete((reply, _) -> {
-                    if (reply != null && reply.path("error").asBoolean() && lockstepObserved) {
-                        member.peerLossHandler().onPeerLost("a write to its disk failed");
-                    }
-                    writeCheckPending.set(false);
-                });
-    }
-
     private void pollStatus(QmpClient client) {
         var awaitingLockstep = member.state().stage() == PairState.Stage.PREPARED;
         if (member.state().isLockstep() && !lockstepObserved) {
@@ -213,18 +162,28 @@ final class PairMonitor {
         client.execute(
                         awaitingLockstep ? "query-migrate" : "query-chardev",
                         PairQmp.DEFAULT_TIMEOUT)
-                .whenComplete((reply, _) -> {
-                    try {
-                        onStatusReply(awaitingLockstep, reply);
-                    } catch (IOException | RuntimeException e) {
-                        log.warn(
-                                "{}: replication status check failed",
-                                member.replica().replicaId(),
-                                e);
-                    } finally {
-                        statusPollPending.set(false);
-                    }
-                });
+                .whenCompleteAsync(
+                        (reply, _) -> {
+                            try {
+                                onStatusReply(awaitingLockstep, reply);
+                            } catch (IOException | RuntimeException e) {
+                                log.warn(
+                                        "{}: replication status check failed",
+                                        member.replica().replicaId(),
+                                        e);
+                            } finally {
+                                statusPollPending.set(false);
+                            }
+                        },
+                        Thread::startVirtualThread);
+    }
+
+    /** Reports a closed connection to the peer now, without waiting for the next poll. */
+    void recheckConnections(QmpClient client, Duration timeout) throws IOException {
+        onStatusReply(false, Await.result(client.execute("query-chardev", timeout)));
+        if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
+            relayMonitor.poll();
+        }
     }
 
     private static boolean isInLockstep(JsonNode migration) {
@@ -254,12 +213,15 @@ final class PairMonitor {
      * status. After that, the reply lists QEMU's character devices, including the sockets that
      * carry guest packets to and from the peer.
      */
-    void onStatusReply(boolean awaitingLockstep, @Nullable JsonNode reply) throws IOException {
+    private void onStatusReply(boolean awaitingLockstep, @Nullable JsonNode reply)
+            throws IOException {
         if (reply == null) {
             return;
         }
         if (awaitingLockstep) {
             if (isInLockstep(reply)) {
+                ColoSecondary.removeRewritersIfRelayed(
+                        member.qmp(), member.replica().spec().nics().size());
                 member.startFollowing();
             } else if (reply.path("status").asText().equals("active")) {
                 requestHugePages();
@@ -269,8 +231,7 @@ final class PairMonitor {
         if (member.state().isLockstep()) {
             PairQmp.parseChardevs(reply)
                     .forEach((id, endpoint) -> {
-                        if (id.matches("(mirror0|compare1|red[01])-\\d+")
-                                && endpoint.startsWith("disconnected")) {
+                        if (id.matches("red[01]-\\d+") && endpoint.startsWith("disconnected")) {
                             member.peerLossHandler()
                                     .onPeerLost("a network connection to it was closed");
                         }

@@ -1,7 +1,6 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.model.ReplicaId;
-import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.network.PacketFilter;
 import java.io.IOException;
@@ -108,7 +107,7 @@ public final class PairVouching {
         }
         // Recheck the connections to the peer. If the local QEMU and this process were both paused,
         // the peer may have continued alone in the meantime.
-        monitor.onStatusReply(false, Await.result(qmp.execute("query-chardev", QMP_TIMEOUT)));
+        monitor.recheckConnections(qmp, QMP_TIMEOUT);
         member.runUnlessLeavingPair(() -> {
             long vouchedDeadline = vouchedUntil;
             if (!canVouchFor(member.state().peer()) || vouchedDeadline < BootClock.nanos()) {
@@ -117,7 +116,6 @@ public final class PairVouching {
             var newState =
                     member.state().withKeepAliveDeadline(vouchedDeadline + extension.toNanos());
             member.setState(newState);
-            packetFilter.cancelCloseTapsAtExit(member.replica().taps());
             var extended =
                     member.replica()
                             .watchdogs()

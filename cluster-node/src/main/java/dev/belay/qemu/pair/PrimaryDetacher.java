@@ -2,9 +2,12 @@ package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
+import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.LapTimer;
+import dev.belay.qemu.lockstep.RelayFilters;
+import dev.belay.qemu.lockstep.RelayProcess;
 import dev.belay.qemu.migration.MigrationCanceler;
 import dev.belay.qemu.migration.ResumeGuard;
 import dev.belay.qemu.qmp.QmpClient;
@@ -15,10 +18,8 @@ import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.QuorumChildReplacer;
-import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
@@ -42,9 +43,10 @@ public final class PrimaryDetacher {
     private final Epoch localEpoch;
     private final Epoch peerEpoch;
     private final String missedWritesBitmap;
-    private final int nicCount;
+    private final boolean isLockstep;
+    private final RelayFilters nicFilters;
     private final int diskCount;
-    private final ReplicaFiles files;
+    private final RelayProcess relay;
     private final TpmSaver tpmSaver;
     private final boolean isLibvirtVm;
 
@@ -53,9 +55,10 @@ public final class PrimaryDetacher {
         this.localEpoch = replica.replicaId().epoch();
         this.peerEpoch = state.peer().epoch();
         this.missedWritesBitmap = PairQemuArguments.missedWritesBitmapName(peerEpoch);
-        this.nicCount = replica.spec().nics().size();
+        this.isLockstep = state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
+        this.nicFilters = new RelayFilters(qmp, replica.spec().nics().size());
         this.diskCount = replica.spec().disks().size();
-        this.files = replica.files();
+        this.relay = new RelayProcess(replica.files().relay());
         this.tpmSaver = replica.tpmSaver();
         this.isLibvirtVm = replica.spec().adopted().isPresent();
     }
@@ -64,13 +67,17 @@ public final class PrimaryDetacher {
      * Turns the primary into a standalone running replica. This works both in lockstep and at any
      * point during a sync, and can be retried after a failure.
      *
-     * @param unblockOutput unblocks the guest's network output. This step runs before QEMU releases
-     *     the guest's buffered packets.
+     * @param unblockOutput unblocks the guest's network output. This step runs before the relay
+     *     releases the guest's buffered packets.
      */
     public void detach(LapTimer timer, Await.Step unblockOutput) throws IOException {
         // Close the connections to the peer first, because QEMU's main loop may block on a hung
         // secondary and stop responding.
         qmp.yank(this::isPeerConnection);
+        if (isLockstep && !relay.isResponding()) {
+            relay.kill();
+            qmp.yank(instance -> RelayFilters.isLegacyPeerChardev(instance.path("id").asText()));
+        }
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
         if (isLibvirtVm) {
             new ResumeGuard(qmp).allowResumeOnMigrationSource();
@@ -84,18 +91,20 @@ public final class PrimaryDetacher {
                 },
                 unblockOutput);
         timer.lap("detached the other server's disks");
-        for (var nic = 0; nic < nicCount; nic++) {
-            qmp.removeObjects(PairQemuArguments.primaryFilterObjectIds(nic));
+        if (isLockstep) {
+            nicFilters.stopCapturing();
+            relay.releaseFrames();
+            nicFilters.stopInjecting();
         }
         if (migrationStatus.equals("colo")) {
             qmp.tryRun("x-colo-lost-heartbeat", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
         }
-        for (var nic = 0; nic < nicCount; nic++) {
-            qmp.removeChardevs(PairQemuArguments.primaryChardevs(nic));
-        }
-        removeSockets();
         ensureGuestResumes();
         timer.lap("resumed the guest without lockstep");
+        if (isLockstep) {
+            nicFilters.disconnect();
+            relay.kill();
+        }
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
             // An aborted sync leaves its bitmap of differing blocks behind. Remove it, since the
@@ -114,8 +123,7 @@ public final class PrimaryDetacher {
     private boolean isPeerConnection(JsonNode yankInstance) {
         return yankInstance.path("type").asText().equals("migration")
                 || PairQemuArguments.isPeerDiskNode(
-                        yankInstance.path("node-name").asText(), peerEpoch)
-                || yankInstance.path("id").asText().matches("(mirror0|compare1)-\\d+");
+                        yankInstance.path("node-name").asText(), peerEpoch);
     }
 
     /**
@@ -193,13 +201,6 @@ public final class PrimaryDetacher {
             // Merge again. A write that failed after the first merge may have changed the local
             // disk anyway, and might never be retried.
             qmp.mergeBitmaps(quorumNode, resyncBitmaps, localNode, missedWritesBitmap);
-        }
-    }
-
-    private void removeSockets() throws IOException {
-        for (var nic = 0; nic < nicCount; nic++) {
-            Files.deleteIfExists(files.filterSocket("cmp" + nic));
-            Files.deleteIfExists(files.filterSocket("out" + nic));
         }
     }
 

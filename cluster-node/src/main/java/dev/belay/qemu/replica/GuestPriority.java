@@ -48,6 +48,11 @@ public final class GuestPriority {
         setNice(replica, BOOSTED_NICE);
     }
 
+    /** Boosts a process that leads its own session. */
+    public static void boost(long pid) {
+        setNice(pid, BOOSTED_NICE);
+    }
+
     public static void reset(Replica replica) {
         setNice(replica, DEFAULT_NICE);
     }

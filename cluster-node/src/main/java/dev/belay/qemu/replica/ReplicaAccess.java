@@ -1,11 +1,13 @@
 package dev.belay.qemu.replica;
 
 import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageDependencies;
+import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.AccessGrants;
@@ -90,6 +92,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                         List.of(
                                 replica.files().cloudInitIso().toString(),
                                 settings.lseekPreloadLibrary().toString()));
+        for (var repair : LockstepRepair.values()) {
+            readablePaths.add(repair.library(settings).toString());
+        }
         spec().kernelBoot()
                 .ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
         spec().cdroms().forEach(drive -> drive.image().ifPresent(readablePaths::add));
@@ -107,10 +112,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                 .toList();
     }
 
-    /**
-     * Returns the grants that QEMU always needs, including the packet filter sockets and disk
-     * overlays that lockstep (COLO) uses.
-     */
+    /** Returns the grants that QEMU always needs, including the disk overlays of lockstep. */
     private List<AccessGrant> qemuBaseGrants() {
         var files = replica.files();
         var baseGrants = resyncGrants();
@@ -122,10 +124,11 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                         files.vncSocket())
                 .map(AccessGrant::socket)
                 .forEach(baseGrants::add);
+        // After a rollback, Belay 0.3.0 needs these sockets to put this QEMU into lockstep.
         for (int nic = 0; nic < spec().nics().size(); nic++) {
-            baseGrants.add(AccessGrant.socket(files.filterSocket("cmp" + nic)));
-            baseGrants.add(AccessGrant.socket(files.filterSocket("out" + nic)));
-            baseGrants.add(AccessGrant.socket(files.filterSocket("held" + nic)));
+            for (var name : List.of("cmp", "out", "held")) {
+                baseGrants.add(AccessGrant.socket(files.dir().resolve(name + nic)));
+            }
         }
         spec().tpmDiskIndex()
                 .ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
@@ -160,19 +163,19 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         return grants;
     }
 
-    /** Lets QEMU connect to the server to which the VM is replicated or migrated. */
+    /** Lets QEMU connect to the VM's other server, and to the lockstep relay. */
     public void allowPeer(PairAddress peer) {
-        var ports =
-                Stream.concat(
-                        Stream.of(peer.migrationPort(), peer.nbdPort()),
-                        peer.nics().stream()
-                                .flatMap(nicPorts ->
-                                        Stream.of(nicPorts.mirror(), nicPorts.compare())));
         if (qemuGrants().isConfined()) {
-            qemuGrants()
-                    .set(
-                            PEER_GROUP,
-                            ports.map(port -> AccessGrant.connect(peer.host(), port)).toList());
+            var grants = new ArrayList<AccessGrant>();
+            grants.add(AccessGrant.connect(peer.host(), peer.nbdPort()));
+            if (peer.purpose() == PairPurpose.LOCKSTEP) {
+                for (var socket : replica.files().relay().qemuSockets(spec().nics().size())) {
+                    grants.add(AccessGrant.socket(socket));
+                }
+            } else {
+                grants.add(AccessGrant.connect(peer.host(), peer.migrationPort()));
+            }
+            qemuGrants().set(PEER_GROUP, grants);
         }
     }
 

@@ -8,6 +8,7 @@ import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.relay.Relay;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
 import dev.belay.qemu.runtime.ProcessId;
@@ -34,6 +35,10 @@ public final class ReplicaCleaner {
     private static final Logger log = LoggerFactory.getLogger(ReplicaCleaner.class);
     private static final Duration KILL_TIMEOUT = Duration.ofSeconds(10);
     private static final long POLL_MILLIS = 2;
+
+    /** A watchdog and a lockstep relay name their replica's directory after these arguments. */
+    private static final Set<String> ARGUMENTS_BEFORE_PATH =
+            Set.of("--status", Relay.class.getName());
 
     private final PacketFilter packetFilter;
     private final DiskCopyFiles diskCopies;
@@ -235,7 +240,7 @@ public final class ReplicaCleaner {
             if (arguments.get(i).startsWith(qmpArg)
                     || arguments.get(i).startsWith(identityArg)
                     || (i > 0
-                            && arguments.get(i - 1).equals("--status")
+                            && ARGUMENTS_BEFORE_PATH.contains(arguments.get(i - 1))
                             && arguments.get(i).startsWith(directoryPrefix))) {
                 return true;
             }

@@ -28,7 +28,7 @@ import java.util.Map;
  *
  * <pre>
  *  primary    vd0 (raw) → qc0.eS (quorum)       → own0.eS (nbd) → storage daemon
- *                                               → rep0.eS (replication) → repn0.eS (nbd) → secondary
+ *                                               → rep0.eS (replication) → repn0.eS (nbd) → relay → secondary
  *  mirrored   vd0 (raw) → qc0.eS (quorum)       → own0.eS (nbd) → storage daemon
  *                                               → repn0.eS (nbd) → the mirror's storage daemon
  *  borrowing  vd0 (raw) → lent0.eS (nbd) → the mirror's storage daemon
@@ -58,7 +58,7 @@ public final class PairQemuArguments {
         return "repn" + diskIndex + "." + epoch;
     }
 
-    /** Identifies the connection that carries the initial sync to a mirror's disk. */
+    /** Identifies the connection that carries the initial sync to the peer's disk. */
     public static String initialSyncNodeName(int diskIndex, Epoch epoch) {
         return "fill" + diskIndex + "." + epoch;
     }
@@ -184,9 +184,14 @@ public final class PairQemuArguments {
         return "parent" + diskIndex;
     }
 
+    /** Identifies the secondary's view of a disk, which each checkpoint resets. */
+    public static String checkpointedNodeName(int diskIndex) {
+        return "colo" + diskIndex;
+    }
+
     static List<String> secondaryNodeNames(int diskIndex) {
         return List.of(
-                "colo" + diskIndex,
+                checkpointedNodeName(diskIndex),
                 "childs" + diskIndex,
                 "active" + diskIndex,
                 "hidden" + diskIndex,
@@ -194,41 +199,14 @@ public final class PairQemuArguments {
                 checksumExportName(diskIndex));
     }
 
-    /** Returns the primary's character devices that connect a NIC to the secondary. */
-    public static List<String> peerChardevs(int nicIndex) {
-        return List.of("mirror0-" + nicIndex, "compare1-" + nicIndex);
-    }
-
-    public static List<String> primaryChardevs(int nicIndex) {
-        return List.of(
-                "mirror0-" + nicIndex,
-                "compare1-" + nicIndex,
-                // Each client socket must be removed before its listening socket.
-                "compare0in-" + nicIndex,
-                "compare0-" + nicIndex,
-                "compareout0-" + nicIndex,
-                "compareout-" + nicIndex);
-    }
-
-    /**
-     * Returns the IDs of the QEMU objects that filter a NIC's traffic on the primary, in deletion
-     * order. The compare object must be deleted before its thread and its sockets.
-     */
-    public static List<String> primaryFilterObjectIds(int nicIndex) {
-        return List.of(
-                "comp0-" + nicIndex,
-                "iocmp-" + nicIndex,
-                "m0-" + nicIndex,
-                "redire0-" + nicIndex,
-                "redire1-" + nicIndex);
-    }
-
-    /**
-     * Identifies the rewriter filter, which remains after a takeover to adjust the TCP sequence
-     * numbers of open connections.
-     */
+    /** Identifies the filter that adjusts TCP sequence numbers for a primary of Belay 0.3.0. */
     public static String rewriterId(int nicIndex) {
         return "rew0-" + nicIndex;
+    }
+
+    /** Identifies the filter that injects the relay's markers, and its character device. */
+    public static String markerId(int nicIndex) {
+        return "marker-" + nicIndex;
     }
 
     static List<String> secondaryFilterObjectIds(int nicIndex) {
@@ -350,8 +328,17 @@ public final class PairQemuArguments {
                                     .put("file", "active" + diskIndex)));
             args.addAll(
                     blockdevArgs(
-                            newQuorumNode("colo" + diskIndex, 1, List.of("childs" + diskIndex))));
-            args.addAll(QemuCommand.topNodeArgs(diskIndex, "colo" + diskIndex));
+                            newQuorumNode(
+                                    checkpointedNodeName(diskIndex),
+                                    1,
+                                    List.of("childs" + diskIndex))));
+            // QEMU reads the flash at startup, when the replication node still rejects all I/O.
+            args.addAll(
+                    QemuCommand.topNodeArgs(
+                            diskIndex,
+                            disk.isUefiVariableStore()
+                                    ? QemuCommand.localCopyNodeName(diskIndex, epoch)
+                                    : checkpointedNodeName(diskIndex)));
             args.addAll(QemuCommand.diskDeviceArgs(spec, diskIndex));
         }
         for (var nicIndex = 0; nicIndex < spec.nics().size(); nicIndex++) {
@@ -388,8 +375,12 @@ public final class PairQemuArguments {
                 "-object",
                 "filter-redirector"
                         + filterOptions.formatted("f2", "rx", ",outdev=red1-" + nicIndex),
+                "-chardev",
+                "socket,id=" + markerId(nicIndex) + listenOptions,
+                // Output passes the filters from last to first, so f2 returns the marker.
                 "-object",
-                "filter-rewriter" + filterOptions.formatted("rew0", "all", ""));
+                "filter-redirector"
+                        + filterOptions.formatted("marker", "rx", ",indev=" + markerId(nicIndex)));
     }
 
     // --- The primary's nodes -------------------------------------------------------------------

@@ -6,7 +6,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.os.Directories;
+import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.libvirt.StartDirectory;
+import dev.belay.qemu.relay.RelayFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -108,9 +110,13 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("missed-" + peerEpoch);
     }
 
-    /** Returns a socket through which a primary's QEMU network filters connect to each other. */
-    public Path filterSocket(String name) {
-        return dir.resolve(name);
+    public RelayFiles relay() {
+        return new RelayFiles(dir);
+    }
+
+    /** Returns the marker file that exists if QEMU is started with this repair. */
+    public Path repairMarker(LockstepRepair repair) {
+        return dir.resolve(repair.baseName());
     }
 
     /**

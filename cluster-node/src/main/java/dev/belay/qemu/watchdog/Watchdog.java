@@ -2,8 +2,9 @@ package dev.belay.qemu.watchdog;
 
 import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
+import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.qmp.QmpLineReader;
+import dev.belay.qemu.qmp.LineRequest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
 import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -15,16 +16,13 @@ import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -237,7 +235,7 @@ public final class Watchdog {
             List<String> environment,
             String programName,
             List<String> childArgs) {
-        var command = envCommand(settings, role);
+        var command = envCommand(settings, files, role);
         command.addAll(environment);
         command.addAll(
                 List.of(
@@ -296,7 +294,7 @@ public final class Watchdog {
      * Returns an {@code env} command prefix. Its variables affect only the child: the watchdog is
      * statically linked and ignores them.
      */
-    private static List<String> envCommand(QemuSettings settings, Role role) {
+    private static List<String> envCommand(QemuSettings settings, ReplicaFiles files, Role role) {
         var command = new ArrayList<>(List.of("env"));
         if (role == Role.STORAGE) {
             // Let malloc reuse large buffers. By default it would map new memory for each large I/O
@@ -304,12 +302,17 @@ public final class Watchdog {
             command.add(
                     "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864");
         }
+        var libraries = new StringBuilder();
         if (role != Role.TPM && Files.exists(settings.lseekPreloadLibrary())) {
-            command.add(
-                    "LD_PRELOAD=%s %s"
-                            .formatted(
-                                    settings.lseekPreloadLibrary(),
-                                    System.getenv().getOrDefault("LD_PRELOAD", "")));
+            libraries.append(settings.lseekPreloadLibrary()).append(' ');
+        }
+        for (var repair : LockstepRepair.values()) {
+            if (role == Role.QEMU && Files.exists(files.repairMarker(repair))) {
+                libraries.append(repair.library(settings)).append(' ');
+            }
+        }
+        if (!libraries.isEmpty()) {
+            command.add("LD_PRELOAD=" + libraries + System.getenv().getOrDefault("LD_PRELOAD", ""));
         }
         return command;
     }
@@ -417,14 +420,7 @@ public final class Watchdog {
     }
 
     private String sendCommand(String command) throws IOException {
-        try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-            CompletableFuture.delayedExecutor(REPLY_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                    .execute(() -> close(channel));
-            channel.connect(UnixDomainSocketAddress.of(socket));
-            channel.write(ByteBuffer.wrap((command + "\n").getBytes(StandardCharsets.UTF_8)));
-            var reply = new QmpLineReader(channel).readLine();
-            return reply == null ? "nothing" : reply;
-        }
+        return LineRequest.send(socket, command, REPLY_TIMEOUT);
     }
 
     /**
@@ -439,14 +435,6 @@ public final class Watchdog {
             }
         } catch (IOException e) {
             log.debug("Watchdog at {} has exited: {}", socket, e.toString());
-        }
-    }
-
-    private static void close(SocketChannel channel) {
-        try {
-            channel.close();
-        } catch (IOException e) {
-            log.debug("Could not close a watchdog socket", e);
         }
     }
 }

@@ -29,7 +29,7 @@ class PacketFilterTest {
     @BeforeEach
     void setUp() {
         Taps.create(TAPS);
-        filter.install(TAPS, false);
+        filter.install(TAPS);
     }
 
     @AfterEach

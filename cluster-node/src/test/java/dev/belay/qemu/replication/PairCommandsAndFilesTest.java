@@ -125,7 +125,8 @@ class PairCommandsAndFilesTest {
             -chardev socket,id=red1-0,host=10.0.0.2,port=0,server=on,wait=off
             -object filter-redirector,id=f1-0,netdev=hn0,queue=tx,vnet_hdr_support=on,indev=red0-0
             -object filter-redirector,id=f2-0,netdev=hn0,queue=rx,vnet_hdr_support=on,outdev=red1-0
-            -object filter-rewriter,id=rew0-0,netdev=hn0,queue=all,vnet_hdr_support=on
+            -chardev socket,id=marker-0,host=10.0.0.2,port=0,server=on,wait=off
+            -object filter-redirector,id=marker-0,netdev=hn0,queue=rx,vnet_hdr_support=on,indev=marker-0
             -incoming defer
             """;
 

@@ -83,10 +83,7 @@ public final class VmExplanation {
      */
     public static Protection protection(VmState state, ClusterView view) {
         var protection = failoverProtection(state, view);
-        boolean hasIpv6OnlyWarning =
-                state instanceof Present s && VmLevels.ipv6OnlyWarning(s.spec()).isPresent();
-        return protection == Protection.PROTECTED
-                        && (hasIpv6OnlyWarning || !describeProblem(state).isEmpty())
+        return protection == Protection.PROTECTED && !describeProblem(state).isEmpty()
                 ? Protection.DEGRADED
                 : protection;
     }
@@ -152,7 +149,6 @@ public final class VmExplanation {
                         + describeLastFailure(state);
         return state instanceof Present s
                 ? OutdatedCopyEligibility.advice(s, view)
-                        .or(() -> VmLevels.ipv6OnlyWarning(s.spec()))
                         .or(() -> VmLevels.untestedWarning(s.spec()))
                         .or(() ->
                                 StartReadiness.externalEditNotice(s.spec(), view)

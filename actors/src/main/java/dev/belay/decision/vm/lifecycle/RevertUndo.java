@@ -36,7 +36,9 @@ final class RevertUndo {
         if (vm.spec().isPinnedByLocalDisk()) {
             return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
         }
-        var levelRejection = VmLevels.checkRequirements(undo.spec(), undo.spec().level());
+        var levelRejection =
+                VmLevels.checkRequirements(
+                        undo.spec(), undo.spec().level(), builder.context().view());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }

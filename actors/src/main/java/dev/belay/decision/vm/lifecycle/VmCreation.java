@@ -29,7 +29,7 @@ final class VmCreation {
 
     static Decision<VmEvent, VmAction> create(
             Absent state, VmDecisionContext context, VmInput.Create request) {
-        return VmLevels.checkRequirements(request.spec(), request.spec().level())
+        return VmLevels.checkRequirements(request.spec(), request.spec().level(), context.view())
                 .<Decision<VmEvent, VmAction>>map(rejection -> rejection)
                 .orElseGet(() ->
                         startIfRequested(
@@ -40,7 +40,7 @@ final class VmCreation {
     static Decision<VmEvent, VmAction> create(
             Absent state, VmDecisionContext context, VmInput.CreateWithDisks request) {
         var spec = request.spec();
-        var levelRejection = VmLevels.checkRequirements(spec, spec.level());
+        var levelRejection = VmLevels.checkRequirements(spec, spec.level(), context.view());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }

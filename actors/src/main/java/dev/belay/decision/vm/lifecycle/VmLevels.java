@@ -4,7 +4,9 @@ import static dev.belay.decision.Decision.unsupported;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.QemuInfo;
 import dev.belay.decision.VmAction;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
@@ -13,7 +15,6 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.Firmware;
-import dev.belay.model.spec.Ipv6;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
@@ -32,8 +33,13 @@ public final class VmLevels {
         return checkRequirements(spec, spec.level()).map(Rejected::message);
     }
 
-    /** Returns a rejection if the spec is incompatible with the level, regardless of the server. */
+    /** Returns a rejection if the level does not suit the spec, or no server supports it. */
     static Optional<Rejected<VmEvent, VmAction>> checkRequirements(
+            VmSpec spec, ProtectionLevel level, ClusterView view) {
+        return checkRequirements(spec, level).or(() -> checkSecureBoot(spec, level, view));
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> checkRequirements(
             VmSpec spec, ProtectionLevel level) {
         if (level != ProtectionLevel.RESTART && spec.runsOnXen()) {
             return reject(
@@ -47,16 +53,19 @@ public final class VmLevels {
             case RESTART -> Optional.empty();
             case COMPONENT -> checkTwoServerRequirements(spec, level);
             case SYSTEM ->
-                    checkSecureBoot(spec)
-                            .or(() -> checkFastPathAndVhost(spec))
-                            .or(() -> checkTwoServerRequirements(spec, level));
+                    checkFastPathAndVhost(spec).or(() -> checkTwoServerRequirements(spec, level));
         };
     }
 
-    private static Optional<Rejected<VmEvent, VmAction>> checkSecureBoot(VmSpec spec) {
-        return spec.firmware() == Firmware.UEFI_SECURE
+    private static Optional<Rejected<VmEvent, VmAction>> checkSecureBoot(
+            VmSpec spec, ProtectionLevel level, ClusterView view) {
+        return level == ProtectionLevel.SYSTEM
+                        && spec.firmware() == Firmware.UEFI_SECURE
+                        && view.servers().stream()
+                                .flatMap(server -> server.qemu().stream())
+                                .noneMatch(QemuInfo::supportsSecureBootInLockstep)
                 ? reject(
-                        "Level SYSTEM does not support Secure Boot: checkpoints exclude the flash memory that holds the keys, so the VM could become unbootable after a failover. Use level COMPONENT, or set firmware: uefi")
+                        "Level SYSTEM does not support Secure Boot on these servers. After an update of Belay is final, restart or live-migrate all VMs with Secure Boot. If that does not help, QEMU has failed a self-test: use level COMPONENT, or set firmware: uefi")
                 : Optional.empty();
     }
 
@@ -98,22 +107,6 @@ public final class VmLevels {
         return Optional.empty();
     }
 
-    /**
-     * Returns a warning if a lockstep VM has only IPv6 addresses. Lockstep drops IPv6 packets,
-     * unless {@link Ipv6#HELD} makes it hold them until the next checkpoint (safety rule 23).
-     */
-    public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
-        if (spec.level() != ProtectionLevel.SYSTEM
-                || spec.nics().stream().anyMatch(nic -> nic.ipv6() == Ipv6.HELD)
-                || (spec.firstAddress().isEmpty() && !spec.cloudNetwork().configuresOnlyIpv6())
-                || !spec.addresses().allMatch(address -> address.contains(":"))) {
-            return Optional.empty();
-        }
-        return Optional.of(
-                "Clients cannot reach the VM at %s because level system drops IPv6. Set ipv6: held on its NIC, give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
-                        .formatted(spec.firstAddress().orElse("its address"), spec.name()));
-    }
-
     /** Returns a warning if the configuration is allowed in lockstep but has not been tested. */
     public static Optional<String> untestedWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM) {
@@ -147,7 +140,7 @@ public final class VmLevels {
         if (spec.level() == level) {
             return VmDecisionBuilder.ignored("level is already %s".formatted(level));
         }
-        var rejection = checkRequirements(spec, level);
+        var rejection = checkRequirements(spec, level, builder.context().view());
         if (rejection.isPresent()) {
             return rejection.get();
         }

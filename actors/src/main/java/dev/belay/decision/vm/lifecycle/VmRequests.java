@@ -173,7 +173,9 @@ final class VmRequests {
                     "VM '%s' has a local disk, which cannot be reverted. Detach it first"
                             .formatted(vm.spec().name()));
         }
-        var rejection = VmLevels.checkRequirements(revert.spec(), revert.spec().level());
+        var rejection =
+                VmLevels.checkRequirements(
+                        revert.spec(), revert.spec().level(), builder.context().view());
         if (rejection.isPresent()) {
             return rejection.get();
         }

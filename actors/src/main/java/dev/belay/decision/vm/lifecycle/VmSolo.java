@@ -280,8 +280,8 @@ final class VmSolo {
 
     /**
      * Begins a planned handover to the secondary, for an evacuation or a user's switchover request.
-     * A checkpoint is forced first. Without it, a connection opened since the last checkpoint could
-     * hang at a later failover.
+     * A primary of Belay 0.3.0 needs a checkpoint first, or a new connection could hang at a later
+     * failover. Newer primaries reply immediately.
      *
      * <p>No event is stored yet. If a replica fails before the checkpoint completes, the failure is
      * handled as if no handover had begun.

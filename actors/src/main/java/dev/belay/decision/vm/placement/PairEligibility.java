@@ -14,6 +14,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
 import java.util.Collection;
 import java.util.Comparator;
@@ -273,6 +274,15 @@ public final class PairEligibility {
                                     .formatted(source.name()));
         }
         boolean isMigration = purpose == PairPurpose.MIGRATION;
+        if (!isMigration && spec.firmware() == Firmware.UEFI_SECURE) {
+            for (var server : List.of(source, target)) {
+                if (!server.qemu().orElseThrow().supportsSecureBootInLockstep()) {
+                    return Optional.of(
+                            "%s does not support Secure Boot in lockstep: its QEMU has failed a self-test, or its Secure Boot VMs need a restart or live migration after an update"
+                                    .formatted(server.name()));
+                }
+            }
+        }
         boolean isUpgrade =
                 isMigration && QemuVersions.isNewer(targetQemu.version(), sourceQemu.version());
         if (!isUpgrade && !sourceQemu.version().equals(targetQemu.version())) {

@@ -842,7 +842,7 @@ class VmLockstepTest {
         }
 
         @Test
-        void onlyLockstepRejectsSecureBoot() {
+        void lockstepRejectsSecureBootIfNoServerSupportsIt() {
             var spec = SPEC.withFirmware(dev.belay.model.spec.Firmware.UEFI_SECURE);
             assertThat(VmLevels.unsupportedReason(spec.withLevel(ProtectionLevel.COMPONENT)))
                     .isEmpty();

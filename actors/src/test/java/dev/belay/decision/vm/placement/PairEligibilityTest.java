@@ -37,6 +37,7 @@ import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.Hardware;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -99,6 +100,25 @@ class PairEligibilityTest {
                 INCARNATION_1,
                 8192,
                 qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
+    }
+
+    @Test
+    void secureBootInLockstepNeedsSupportOnBothServers() {
+        var spec = VmSpec.of(new VmName("web"), 64).withFirmware(Firmware.UEFI_SECURE);
+        var capable = upServer(ALPHA, INCARNATION_1, 8192, QEMU.withSecureBootInLockstep());
+        var other = upServer(BETA, INCARNATION_1, 8192, QEMU);
+        var lockstep = PairPurpose.LOCKSTEP;
+
+        assertThat(PairEligibility.compatibilityRefusal(spec, lockstep, capable, capable))
+                .isEmpty();
+        assertThat(PairEligibility.compatibilityRefusal(spec, lockstep, capable, other))
+                .isPresent();
+        assertThat(PairEligibility.compatibilityRefusal(spec, lockstep, other, capable))
+                .isPresent();
+        assertThat(
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.MIGRATION, other, capable))
+                .isEmpty();
     }
 
     @Test
