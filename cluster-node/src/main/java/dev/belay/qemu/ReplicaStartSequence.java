@@ -213,7 +213,7 @@ final class ReplicaStartSequence {
                                 .handOverFastPathDisks(replicaId, spec, allDiskIndexes(spec));
                     }
                 },
-                () -> connectNetwork(spec));
+                this::connectNetwork);
         throwIfAborted.run();
         var qmp =
                 spec.adopted().isPresent()
@@ -456,7 +456,7 @@ final class ReplicaStartSequence {
      * Installs the packet filter, then attaches the tap devices to their bridges. Devices from the
      * VM's previous replica are reused where possible; their output stays blocked.
      */
-    private void connectNetwork(VmSpec spec) {
+    private void connectNetwork() {
         recreateTaps(
                 replica.taps().stream()
                         .filter(tap -> !(packetFilter.isInstalled(tap) && isReusableTap(tap)))
