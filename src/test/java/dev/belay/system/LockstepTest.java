@@ -166,9 +166,7 @@ class LockstepTest {
     @Test
     void guestContinuesWhenRelayDiesOrHangs() {
         for (var signal : List.of("KILL", "STOP")) {
-            var relay =
-                    LockstepVmDriver.relayOf(lockstepVm.qemuProcessOn(lockstepVm.primary()))
-                            .orElseThrow();
+            var relay = lockstepVm.qemuProcessOn(lockstepVm.primary()).relay().orElseThrow();
             long failovers = lockstepVm.vmJson().path("failovers").asLong();
             lockstepVm.assertUninterruptedWithWrites(
                     () -> LockstepVmDriver.signal(relay.pid(), signal), "");
@@ -176,6 +174,21 @@ class LockstepTest {
                     .until(() ->
                             !relay.isAlive()
                                     && lockstepVm.vmJson().path("failovers").asLong() > failovers);
+            lockstepVm.awaitLockstep();
+        }
+    }
+
+    /** A QEMU that exits in an orderly way first reports that it has lost its peer. */
+    @Test
+    void otherReplicaContinuesWhenQemuIsTerminated() {
+        for (var server : List.of(lockstepVm.secondary(), lockstepVm.primary())) {
+            var qemu = lockstepVm.qemuProcessOn(server);
+            lockstepVm.assertUninterruptedWithWrites(
+                    () -> {
+                        LockstepVmDriver.signal(qemu.pid(), "TERM");
+                        LockstepVmDriver.awaitKilled(qemu);
+                    },
+                    cluster.otherServer(server));
             lockstepVm.awaitLockstep();
         }
     }

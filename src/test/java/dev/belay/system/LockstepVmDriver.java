@@ -9,7 +9,6 @@ import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Controls a lockstep VM, which runs on a primary and a secondary server at once. The driver keeps
@@ -186,13 +185,6 @@ final class LockstepVmDriver implements AutoCloseable {
 
     void signalQemu(String server, String signal) {
         signal(qemuProcessOn(server).pid(), signal);
-    }
-
-    static Optional<ProcessHandle> relayOf(Lab.Qemu primary) {
-        var pattern = ".* dev.belay.qemu.relay.Relay \\S+ " + primary.pid() + " .*";
-        return ProcessHandle.allProcesses()
-                .filter(process -> process.info().commandLine().orElse("").matches(pattern))
-                .findFirst();
     }
 
     static void signal(long pid, String signal) {

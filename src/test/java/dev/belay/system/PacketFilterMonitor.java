@@ -64,7 +64,7 @@ final class PacketFilterMonitor implements AutoCloseable {
 
     /** A relay that has closed its connections to the secondary releases nothing. */
     static boolean isSilencedByRelay(Lab.Qemu qemu) {
-        var relay = LockstepVmDriver.relayOf(qemu);
+        var relay = qemu.relay();
         try {
             return relay.isPresent() && TcpConnections.noDelayFlags(relay.get().pid()).isEmpty();
         } catch (IOException | InterruptedException | AssertionError e) {

@@ -8,6 +8,8 @@ import java.time.Duration;
  */
 enum FaultKind {
     QEMU_KILLED("qemu-killed", Target.VM_HOST, 1, 1),
+    /** Kills the relays of all lockstep primaries on the server. */
+    RELAY_KILLED("relay-killed", Target.ANY_SERVER, 1, 1),
     NODE_KILLED("node-killed", Target.ANY_NODE, 1, 1),
     /** Pauses only the node process, for less time than the cluster waits for it. */
     NODE_HUNG("node-hung", Target.ANY_NODE, 2, 8),

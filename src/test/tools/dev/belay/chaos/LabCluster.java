@@ -281,6 +281,14 @@ final class LabCluster implements TargetCluster {
                         .forEach(ProcessHandle::destroyForcibly);
                 yield () -> {};
             }
+            case RELAY_KILLED -> {
+                guests.stream()
+                        .flatMap(guest -> lab.qemuProcesses(guest.name()).stream())
+                        .filter(qemu -> qemu.node().equals(node))
+                        .flatMap(qemu -> qemu.relay().stream())
+                        .forEach(ProcessHandle::destroyForcibly);
+                yield () -> {};
+            }
             case NODE_KILLED -> {
                 lab.crashNodeProcess(node);
                 yield () -> {};

@@ -24,6 +24,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
             Set.of(
                     "node-killed",
                     "node-hung",
+                    "relay-killed",
                     "disk-slow",
                     "wire-congested",
                     "maintained",
@@ -110,8 +111,11 @@ final class ConnectionsSurviveRule implements HistoryRule {
                         .anyMatch(fault ->
                                 fault.directlyAffectedVms().contains(sample.vm())
                                         && !harmlessKinds.contains(fault.kind()));
-        // A slow mirror or secondary is dropped, and then cannot take over.
-        boolean keepsSecondCopy = faults.stream().noneMatch(RecordedFault::isSlowdown);
+        // A dropped mirror or secondary cannot take over.
+        boolean keepsSecondCopy =
+                faults.stream()
+                        .noneMatch(
+                                fault -> fault.isSlowdown() || fault.kind().equals("relay-killed"));
         boolean isSwitchOff = faults.stream().anyMatch(RecordedFault::isSwitchOutage);
         return !vmWasDisrupted
                 && faultyNodeCount <= (isSwitchOff ? 0 : 1)

@@ -51,6 +51,14 @@ public final class Lab implements AutoCloseable {
     public record Qemu(String node, long pid, long startTimeTicks) {
         private static final long NANOS_PER_TICK = 10_000_000;
 
+        /** Returns the relay, which only a lockstep primary has. */
+        public Optional<ProcessHandle> relay() {
+            var pattern = ".* dev.belay.qemu.relay.Relay \\S+ " + pid + " .*";
+            return ProcessHandle.allProcesses()
+                    .filter(process -> process.info().commandLine().orElse("").matches(pattern))
+                    .findFirst();
+        }
+
         /** Returns the wall-clock start time, accurate to 10 ms. */
         public Instant startedAt() {
             return Instant.now().minusNanos(BootClock.nanos() - startTimeTicks * NANOS_PER_TICK);

@@ -64,6 +64,11 @@ public final class PairEventHandler implements PairListener {
                     peerLossHandler.onPeerLost("the checkpoint stream was interrupted");
                 }
             }
+            case "SHUTDOWN" -> {
+                if (!data.path("guest").asBoolean()) {
+                    peerLossHandler.onQemuExiting();
+                }
+            }
             case "QUORUM_REPORT_BAD" -> onQuorumChildError(data);
             case "STOP", "RESUME" -> {
                 if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {

@@ -3,6 +3,8 @@ package dev.belay.qemu.pair;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
@@ -25,14 +27,11 @@ import org.slf4j.LoggerFactory;
 public final class PeerLossHandler {
     private static final Logger log = LoggerFactory.getLogger(PeerLossHandler.class);
 
-    /** A healthy disk responds much faster, even when busy. */
-    private static final Duration WRITE_PROBE_TIMEOUT = Duration.ofMillis(250);
+    /** A healthy disk or QEMU responds much faster, even when busy. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofMillis(250);
 
-    /**
-     * Limits the test writes in {@link #reportAfterProbingDisk}. Together, they must take longer
-     * than it takes to detect a dead primary.
-     */
-    private static final int MAX_WRITE_PROBES = 6;
+    /** Together, the probes must take longer than it takes the peer to report its own loss. */
+    private static final int MAX_PROBES = 6;
 
     private final PairMember member;
     private final DiskCopyFiles diskCopies;
@@ -55,6 +54,8 @@ public final class PeerLossHandler {
     private @Nullable String syncFailure;
 
     private boolean outputBlocked;
+
+    private volatile boolean isQemuExiting;
 
     PeerLossHandler(
             PairMember member,
@@ -199,10 +200,10 @@ public final class PeerLossHandler {
         }
         // Report first, because clients are waiting for the resulting decision.
         var event = new ReplicaEvent.PeerLost(replica.replicaId(), state.peer(), reason);
-        if (state.isLockstep() && state.isSecondary()) {
+        if (state.isLockstep()) {
             Thread.ofVirtual()
                     .name("lost-" + replica.replicaId().vm())
-                    .start(() -> reportAfterProbingDisk(event));
+                    .start(() -> reportAfterProbing(event));
         } else {
             listener.accept(event);
         }
@@ -210,22 +211,38 @@ public final class PeerLossHandler {
         log.warn("{} lost contact with {}: {}", replica.replicaId(), state.peer(), reason);
     }
 
+    /** A QEMU that was told to exit still answers commands while it closes its connections. */
+    void onQemuExiting() {
+        isQemuExiting = true;
+    }
+
     /**
-     * Briefly delays a secondary's report while its own disk is not writable. A failure of that
-     * disk looks like a lost primary, and the replica whose report is committed first continues
-     * alone (safety rule 7). The delay lets a healthy primary win. If the broken secondary won, the
-     * guest would have to restart.
+     * Briefly delays the report while this replica seems to be the one that failed, which looks
+     * like a lost peer too. The replica whose report is committed first continues alone (safety
+     * rule 7), so the guest would restart if the broken one won.
      */
-    private void reportAfterProbingDisk(ReplicaEvent event) {
+    private void reportAfterProbing(ReplicaEvent event) {
         int attempts = 0;
-        while (!isLeavingPair()
-                && member.isDiskInWritePath()
-                && !diskCopies.canWrite(WRITE_PROBE_TIMEOUT)
-                && ++attempts < MAX_WRITE_PROBES) {
-            boolean _ = Await.sleepMillis(WRITE_PROBE_TIMEOUT.toMillis());
+        while (!isLeavingPair() && !isAbleToContinue() && ++attempts < MAX_PROBES) {
+            boolean _ = Await.sleepMillis(PROBE_TIMEOUT.toMillis());
         }
-        if (!isLeavingPair()) {
+        if (!isLeavingPair() && !isQemuExiting && member.replica().isRunning()) {
             listener.accept(event);
+        }
+    }
+
+    private boolean isAbleToContinue() {
+        if (member.state().isSecondary()) {
+            return !member.isDiskInWritePath() || diskCopies.canWrite(PROBE_TIMEOUT);
+        }
+        try {
+            Await.result(
+                    member.qmp()
+                            .client()
+                            .executeOutOfBand("query-yank", QmpClient.arguments(), PROBE_TIMEOUT));
+            return true;
+        } catch (QmpException _) {
+            return false;
         }
     }
 

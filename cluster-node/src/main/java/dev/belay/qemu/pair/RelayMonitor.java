@@ -1,8 +1,6 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.os.Await;
-import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import java.io.IOException;
@@ -46,29 +44,13 @@ final class RelayMonitor {
             var status = member.relay().status(timeout);
             timeouts.set(0);
             member.checkpoints().onRelayStatus(status, System.nanoTime());
-            status.failure().ifPresent(this::reportIfQemuResponds);
+            status.failure().ifPresent(member.peerLossHandler()::onPeerLost);
         } catch (ClosedChannelException _) {
             if (timeouts.incrementAndGet() >= MAX_TIMEOUTS) {
-                reportIfQemuResponds("the lockstep relay is not responding");
+                member.peerLossHandler().onPeerLost("the lockstep relay is not responding");
             }
         } catch (IOException _) {
-            reportIfQemuResponds("the lockstep relay is not running");
-        }
-    }
-
-    /**
-     * The relay also fails when this QEMU dies. A report would then ask for the dead primary to
-     * continue alone, and the guest would reboot (safety rule 7).
-     */
-    private void reportIfQemuResponds(String reason) {
-        try {
-            Await.result(
-                    member.qmp()
-                            .client()
-                            .executeOutOfBand("query-yank", QmpClient.arguments(), timeout));
-            member.peerLossHandler().onPeerLost(reason);
-        } catch (QmpException _) {
-            // An exit or a hang of QEMU is reported elsewhere.
+            member.peerLossHandler().onPeerLost("the lockstep relay is not running");
         }
     }
 

@@ -528,9 +528,10 @@ public final class Replica {
     }
 
     void onQemuEvent(String name, JsonNode data) {
-        if (name.equals("SHUTDOWN") && manifest.spec().adopted().isPresent()) {
+        if (name.equals("SHUTDOWN")
+                && (manifest.spec().adopted().isPresent() || !data.path("guest").asBoolean())) {
             // Handle the event before saving the TPM state. Delaying the event would not keep QEMU
-            // alive for the save, because libvirt terminates QEMU on its own.
+            // alive for the save, because libvirt or a signal terminates it anyway.
             guestEvents.onEvent(name, data);
             afterSavingTpm(() -> {});
         } else if (name.equals("SHUTDOWN")) {
