@@ -36,9 +36,7 @@ final class RevertUndo {
         if (vm.spec().isPinnedByLocalDisk()) {
             return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
         }
-        var levelRejection =
-                VmLevels.checkRequirements(
-                        undo.spec(), undo.spec().level(), builder.context().view());
+        var levelRejection = VmLevels.checkChange(vm.spec(), undo.spec(), builder.context().view());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }

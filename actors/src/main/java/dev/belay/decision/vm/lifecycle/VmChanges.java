@@ -54,8 +54,7 @@ final class VmChanges {
                     "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
                             .formatted(requested.name()));
         }
-        var levelRejection =
-                VmLevels.checkRequirements(requested, requested.level(), builder.context().view());
+        var levelRejection = VmLevels.checkChange(vm.spec(), requested, builder.context().view());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }

@@ -57,6 +57,14 @@ public final class VmLevels {
         };
     }
 
+    /** A VM that already has Secure Boot in lockstep stays changeable while no server offers it. */
+    static Optional<Rejected<VmEvent, VmAction>> checkChange(
+            VmSpec current, VmSpec changed, ClusterView view) {
+        return current.level() == changed.level() && current.firmware() == changed.firmware()
+                ? checkRequirements(changed, changed.level())
+                : checkRequirements(changed, changed.level(), view);
+    }
+
     private static Optional<Rejected<VmEvent, VmAction>> checkSecureBoot(
             VmSpec spec, ProtectionLevel level, ClusterView view) {
         return level == ProtectionLevel.SYSTEM

@@ -173,9 +173,7 @@ final class VmRequests {
                     "VM '%s' has a local disk, which cannot be reverted. Detach it first"
                             .formatted(vm.spec().name()));
         }
-        var rejection =
-                VmLevels.checkRequirements(
-                        revert.spec(), revert.spec().level(), builder.context().view());
+        var rejection = VmLevels.checkChange(vm.spec(), revert.spec(), builder.context().view());
         if (rejection.isPresent()) {
             return rejection.get();
         }

@@ -16,6 +16,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.ProtectionLevel;
@@ -42,6 +43,17 @@ class VmLevelsTest {
                 .withLevel(ProtectionLevel.SYSTEM)
                 .withPlacement(new Placement(List.of(allowedServers), List.of(), List.of()))
                 .withPriority(0);
+    }
+
+    @Test
+    void onlyChangeThatIntroducesSecureBootInLockstepNeedsCapableServer() {
+        var view = BOTH_SERVERS_UP.view();
+        var spec = lockstepSpec(1, DiskKind.MIRRORED).withFirmware(Firmware.UEFI_SECURE);
+
+        assertThat(VmLevels.checkChange(spec, spec.withCpus(2), view)).isEmpty();
+        assertThat(VmLevels.checkChange(spec.withFirmware(Firmware.UEFI), spec, view)).isPresent();
+        assertThat(VmLevels.checkChange(spec.withLevel(ProtectionLevel.COMPONENT), spec, view))
+                .isPresent();
     }
 
     @Test
