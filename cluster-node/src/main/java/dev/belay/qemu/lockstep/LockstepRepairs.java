@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -98,9 +99,8 @@ public record LockstepRepairs(QemuSettings settings) {
             proven = RepairSelfTest.run(settings, ALL);
             if (!proven.equals(ALL)) {
                 log.warn(
-                        "Of the lockstep repairs {}, only {} work with {}",
-                        ALL,
-                        proven,
+                        "The lockstep repairs {} failed their self-test with {}, and stay disabled",
+                        ALL.stream().filter(Predicate.not(proven::contains)).toList(),
                         settings.qemuBinary());
             } else if (marker.isPresent()) {
                 Files.createDirectories(marker.get().resolveSibling(""));

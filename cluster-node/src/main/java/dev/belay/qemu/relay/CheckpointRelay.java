@@ -142,7 +142,7 @@ final class CheckpointRelay {
         } else if (phase == Phase.SENDING && code == RECEIVED) {
             phase = Phase.LOADING;
             schedule.onPrimaryResumed(primaryPausedAt, lastStateAt);
-            nics.forEach(NicRelay::onCheckpointReceived);
+            nics.forEach(NicRelay::releaseCheckpointedFrames);
         } else if (phase == Phase.LOADING && code == LOADED) {
             checkpointCount++;
             onDemandCount += isOnDemand ? 1 : 0;

@@ -143,7 +143,7 @@ final class NicRelay {
         }
     }
 
-    void onCheckpointReceived() {
+    void releaseCheckpointedFrames() {
         framesInCheckpoint.forEach(this::release);
         framesInCheckpoint = List.of();
     }
@@ -162,8 +162,7 @@ final class NicRelay {
     void releaseAll() {
         fromNetwork.drain();
         fromPrimary.drain();
-        framesInCheckpoint.forEach(this::release);
-        framesInCheckpoint = List.of();
+        releaseCheckpointedFrames();
         comparison.heldFrames().forEach(this::release);
         comparison = new OutputComparison(this::release);
         primaryInput.deliver();

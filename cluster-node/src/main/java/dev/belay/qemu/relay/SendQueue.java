@@ -52,7 +52,9 @@ final class SendQueue {
         try (var arena = Arena.ofConfined()) {
             var queuedBytes = arena.allocate(ValueLayout.JAVA_INT);
             int descriptor = (Integer) GET_DESCRIPTOR.invoke(channel);
-            int _ = (int) IOCTL.invokeExact(descriptor, SIOCOUTQ, queuedBytes);
+            if ((int) IOCTL.invokeExact(descriptor, SIOCOUTQ, queuedBytes) != 0) {
+                throw new IOException("ioctl failed");
+            }
             return queuedBytes.get(ValueLayout.JAVA_INT, 0) == 0;
         } catch (Throwable e) {
             throw new IllegalStateException("Cannot read a socket's send queue", e);

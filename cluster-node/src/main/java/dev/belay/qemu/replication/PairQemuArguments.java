@@ -210,7 +210,7 @@ public final class PairQemuArguments {
     }
 
     static List<String> secondaryFilterObjectIds(int nicIndex) {
-        return List.of("f2-" + nicIndex, "f1-" + nicIndex);
+        return List.of(markerId(nicIndex), "f2-" + nicIndex, "f1-" + nicIndex);
     }
 
     public static List<String> secondaryChardevs(int nicIndex) {

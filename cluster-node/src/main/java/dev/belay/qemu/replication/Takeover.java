@@ -312,9 +312,7 @@ public final class Takeover {
     }
 
     private void removeLockstepBlockNodes(PairQmp qmp) {
-        var markerIds = idsForAllNics(nic -> List.of(PairQemuArguments.markerId(nic)));
-        qmp.removeObjects(markerIds);
-        qmp.removeChardevs(markerIds);
+        qmp.removeChardevs(idsForAllNics(nic -> List.of(PairQemuArguments.markerId(nic))));
         qmp.removeChardevs(idsForAllNics(PairQemuArguments::secondaryChardevs));
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             var localNode = QemuCommand.localCopyNodeName(diskIndex, replica.replicaId().epoch());

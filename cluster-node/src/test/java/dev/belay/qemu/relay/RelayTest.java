@@ -54,7 +54,8 @@ class RelayTest {
     private SocketChannel markers;
 
     /** The secondary needs only one port, because the relay connects in a known order. */
-    private void enterLockstep(boolean hasMarkerPort) throws IOException {
+    private void enterLockstep(boolean hasMarkerPort, boolean primaryHasRewriter)
+            throws IOException {
         var server =
                 track(
                         ServerSocketChannel.open()
@@ -67,7 +68,7 @@ class RelayTest {
                 new RelayOptions(
                         files,
                         ProcessHandle.current().pid(),
-                        false,
+                        primaryHasRewriter,
                         LONG,
                         LONG,
                         "127.0.0.1",
@@ -104,7 +105,7 @@ class RelayTest {
 
     @Test
     void checkpointOrdersInputOutputAndDiskWrites() throws IOException {
-        enterLockstep(true);
+        enterLockstep(true, false);
         var earlyInput = frames.udp(1, "early");
         send(fromNetwork, earlyInput);
         expect(secondaryInput, earlyInput);
@@ -142,7 +143,7 @@ class RelayTest {
 
     @Test
     void lostDiskConnectionEndsPairAndOutputWaitsForWinner() throws IOException {
-        enterLockstep(true);
+        enterLockstep(true, false);
         var frame = frames.udp(2, "held");
         requestCheckpointFor(frame);
         send(secondary, code(REPLY));
@@ -158,7 +159,7 @@ class RelayTest {
 
     @Test
     void rejectedWriteStopsOutputAndDisconnectsOnlyPrimary() throws IOException {
-        enterLockstep(true);
+        enterLockstep(true, false);
         send(
                 secondaryDisk,
                 ByteBuffer.wrap(HexFormat.of().parseHex(NbdErrorDetectorTest.SIMPLE_ERROR)));
@@ -172,7 +173,7 @@ class RelayTest {
 
     @Test
     void markerOfEarlierCheckpointDoesNotCount() throws IOException {
-        enterLockstep(true);
+        enterLockstep(true, false);
         var frame = frames.udp(2, "same");
         for (int checkpoint = 0; checkpoint < 2; checkpoint++) {
             requestCheckpointFor(frame);
@@ -192,7 +193,7 @@ class RelayTest {
 
     @Test
     void outputOfSecondaryWithoutMarkerPortIsNotTrusted() throws IOException {
-        enterLockstep(false);
+        enterLockstep(false, false);
         var frame = frames.udp(2, "same");
         send(secondaryOutput, frame);
         expectSilence(toNetwork);
@@ -202,6 +203,42 @@ class RelayTest {
         expectSilence(toNetwork);
         send(secondary, code(RECEIVED));
         expect(toNetwork, frame);
+    }
+
+    @Test
+    void primaryWithRewriterGetsNoInputUntilCheckpointIsLoaded() throws IOException {
+        enterLockstep(true, true);
+        requestCheckpointFor(frames.udp(2, "output"));
+        var input = frames.udp(1, "input");
+        send(fromNetwork, input);
+        send(secondary, code(REPLY));
+        stopAndResumePrimary();
+        send(secondary, code(RECEIVED));
+        expectSilence(primaryInput);
+
+        send(secondary, code(LOADED));
+
+        expect(primaryInput, input);
+    }
+
+    /** The flood is larger than all the memory that the relay may use. */
+    @Test
+    void inputFloodDuringCheckpointIsDropped() throws IOException {
+        enterLockstep(true, false);
+        var output = frames.udp(2, "output");
+        requestCheckpointFor(output);
+        var input = frames.udp(1, "x".repeat(60_000));
+        for (int count = 0; count < 10_000; count++) {
+            send(fromNetwork, input);
+        }
+        expectSilence(primaryInput, secondaryInput);
+
+        send(secondary, code(REPLY));
+        stopAndResumePrimary();
+        send(secondary, code(RECEIVED));
+
+        expect(toNetwork, output);
+        expect(primaryInput, input);
     }
 
     private void requestCheckpointFor(ByteBuffer frame) throws IOException {
