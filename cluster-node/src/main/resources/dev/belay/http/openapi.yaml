@@ -1666,7 +1666,7 @@ components:
         memoryMiB: {$ref: '#/components/schemas/Size'}
         cpus: {type: integer, format: int32, minimum: 1, maximum: 64, description: Defaults to 1}
         level: {type: string, description: 'restart (default), component or system'}
-        latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: How long outgoing packets may be held at level system. Defaults to the server setting}
+        latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: The interval between periodic checkpoints at level system. The server limits it to between 100 ms and 1 s unless configured otherwise. Defaults to the server setting}
         onPowerOff: {type: string, description: 'What to do when the guest powers itself off: stop (default) or restart'}
         shutdownSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400, description: How long to wait for a clean shutdown before powering off the VM. Defaults to 600}
         guestAgent: {type: boolean, description: 'Add the qemu-guest-agent device, which Belay uses to set the clock, freeze file systems for backups, shut down the guest and read its IP addresses. Defaults to false'}

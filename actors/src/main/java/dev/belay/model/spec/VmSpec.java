@@ -19,8 +19,8 @@ import java.util.stream.Stream;
  * docs/developer/recipes.md for the remaining steps.
  *
  * @param priority 0 to 1000; higher priorities are placed first when capacity is short
- * @param latencyBudgetMillis the longest time that the guest's packets may wait for the next
- *     lockstep checkpoint; if empty, the default from the server's configuration applies
+ * @param latencyBudgetMillis the interval between periodic lockstep checkpoints; if empty, the
+ *     default from the server's configuration applies
  * @param guestAgent whether the VM has a channel to the guest agent
  * @param screen whether the guest has a graphics card, a keyboard and a mouse. It is empty if a
  *     request omits it, or if a stored VM predates this setting
