@@ -12,7 +12,8 @@ import java.util.Optional;
  *     transferred
  * @param nbdPort the TCP port of the NBD server that receives the disks
  * @param nics the ports for each NIC, in the order of the VM spec. A second entry for each NIC
- *     follows, for the relay's markers. Belay 0.3.0 ignores those entries and does not send them.
+ *     follows, for the relay's markers, and a last one for the handshake. Belay 0.3.0 ignores those
+ *     entries and does not send them.
  * @param baseEpoch present if a former secondary or mirror left complete disk copies on the second
  *     server. The value is that replica's epoch. The copies contain every write that the replica
  *     acknowledged, and have not been modified since.

@@ -15,6 +15,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
@@ -46,6 +47,8 @@ public final class ColoSecondary {
                         qmp.switchDiskTo(index, PairQemuArguments.checkpointedNodeName(index)));
         var host = settings.nbdAddress();
         qmp.setMigrationCapabilities(true, "x-colo", "return-path");
+        // The guest repeats these rounds after every checkpoint. With none, QEMU would crash.
+        qmp.run("migrate-set-parameters", QmpClient.arguments().put("announce-rounds", 1));
         qmp.run(
                 "migrate-incoming",
                 QmpClient.arguments().put("uri", PairQemuArguments.migrationUri(host, 0)));
@@ -65,6 +68,8 @@ public final class ColoSecondary {
                     parsePort(chardevs.getOrDefault(PairQemuArguments.markerId(nicIndex), ""));
             nicPorts.add(new PairAddress.NicPorts(markerPort, nicPorts.get(nicIndex).compare()));
         }
+        int handshakePort = LockstepHandshake.listen(qmp, host);
+        nicPorts.add(new PairAddress.NicPorts(handshakePort, handshakePort));
         return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, nicPorts);
     }
 
@@ -80,6 +85,16 @@ public final class ColoSecondary {
                 .toList();
     }
 
+    /**
+     * Returns the port of the {@link LockstepHandshake}, unless Belay 0.3.0 started the secondary.
+     */
+    public static OptionalInt handshakePort(PairAddress address, int nicCount) {
+        return address.nics().stream()
+                .skip(2L * nicCount)
+                .mapToInt(PairAddress.NicPorts::mirror)
+                .findFirst();
+    }
+
     /** A primary of Belay 0.3.0 has no relay, and needs its TCP sequence numbers translated. */
     private void addRewriters(PairQmp qmp) {
         for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
@@ -90,14 +105,6 @@ public final class ColoSecondary {
                             .put("id", PairQemuArguments.rewriterId(nicIndex))
                             .put("netdev", "hn" + nicIndex)
                             .put("vnet_hdr_support", true));
-        }
-    }
-
-    /** Call this before confirming lockstep. Only a relay connects to the marker ports. */
-    public static void removeRewritersIfRelayed(PairQmp qmp, int nicCount) {
-        if (qmp.chardevs().getOrDefault(PairQemuArguments.markerId(0), "").contains("<->")) {
-            qmp.removeObjects(
-                    IntStream.range(0, nicCount).mapToObj(PairQemuArguments::rewriterId).toList());
         }
     }
 

@@ -8,10 +8,13 @@ import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.replication.StreamDescription;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Uses QEMU's live migration to copy a running guest's memory to another server. All methods block.
@@ -28,19 +31,23 @@ public final class MemoryCopy {
     private final PairQmp qmp;
     private final String uri;
     private final String extraMigrationCapability;
+    private final boolean omitsDescription;
     private long bandwidthLimit;
 
     public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraMigrationCapability) {
         this(
                 qmp,
                 PairQemuArguments.migrationUri(peerAddress.host(), peerAddress.migrationPort()),
-                extraMigrationCapability);
+                extraMigrationCapability,
+                false);
     }
 
-    public MemoryCopy(PairQmp qmp, String uri, String extraMigrationCapability) {
+    public MemoryCopy(
+            PairQmp qmp, String uri, String extraMigrationCapability, boolean omitsDescription) {
         this.qmp = qmp;
         this.uri = uri;
         this.extraMigrationCapability = extraMigrationCapability;
+        this.omitsDescription = omitsDescription;
     }
 
     /**
@@ -61,7 +68,11 @@ public final class MemoryCopy {
                 parameters
                         .put("max-bandwidth", bandwidthLimit)
                         .put("downtime-limit", downtimeLimitMillis(0)));
-        qmp.run("migrate", QmpClient.arguments().put("uri", uri));
+        var migrate = new Command("migrate", QmpClient.arguments().put("uri", uri));
+        qmp.runAll(
+                omitsDescription
+                        ? Stream.of(StreamDescription.omit(), migrate, StreamDescription.restore())
+                        : Stream.of(migrate));
         var passCount = 1;
         while (true) {
             checkAborted.run();

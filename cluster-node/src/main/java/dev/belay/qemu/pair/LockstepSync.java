@@ -11,6 +11,7 @@ import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
+import dev.belay.qemu.lockstep.LockstepHandshake;
 import dev.belay.qemu.lockstep.RelayFilters;
 import dev.belay.qemu.lockstep.RelayProcess;
 import dev.belay.qemu.migration.MemoryCopy;
@@ -26,6 +27,7 @@ import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -48,6 +50,7 @@ public final class LockstepSync {
     private final RelayProcess relay;
     private final int diskCount;
     private final DiskSyncJobs diskSync;
+    private final OptionalInt handshakePort;
     private final MemoryCopy memoryCopy;
     private final DirtyTrackingWorkaround dirtyTrackingWorkaround;
     private final Runnable throwIfAborted;
@@ -68,7 +71,13 @@ public final class LockstepSync {
         this.secondaryEpoch = state.peer().epoch();
         this.nicFilters = new RelayFilters(qmp, manifest.spec().nics().size());
         this.diskCount = manifest.spec().disks().size();
-        this.memoryCopy = new MemoryCopy(qmp, "unix:" + relay.files().migrationSocket(), "x-colo");
+        this.handshakePort = ColoSecondary.handshakePort(peerAddress, nicFilters.nicCount());
+        this.memoryCopy =
+                new MemoryCopy(
+                        qmp,
+                        "unix:" + relay.files().migrationSocket(),
+                        "x-colo",
+                        handshakePort.isPresent());
         this.dirtyTrackingWorkaround = new DirtyTrackingWorkaround(qmp);
         this.throwIfAborted = throwIfAborted;
         this.context = context;
@@ -88,6 +97,9 @@ public final class LockstepSync {
         var lapTimer = new LapTimer();
         long memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
         var progress = newProgressTracker(SyncStage.DISKS, memoryBytes);
+        handshakePort.ifPresent(port ->
+                LockstepHandshake.request(
+                        peerAddress.host(), port, settings.pairs().stallTimeout(), throwIfAborted));
         diskSync.start(peerAddress, progress, throwIfAborted);
         lapTimer.lap(diskSync.awaitReady(progress, throwIfAborted));
         startRelay();

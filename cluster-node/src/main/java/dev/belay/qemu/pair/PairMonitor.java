@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.PairSettings;
-import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.lockstep.HugePages;
+import dev.belay.qemu.lockstep.LockstepHandshake;
 import dev.belay.qemu.mirror.MirrorMonitor;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQemuArguments;
@@ -175,7 +175,8 @@ final class PairMonitor {
                                 statusPollPending.set(false);
                             }
                         },
-                        Thread::startVirtualThread);
+                        // Only the steps before lockstep block.
+                        awaitingLockstep ? Thread::startVirtualThread : Runnable::run);
     }
 
     /** Reports a closed connection to the peer now, without waiting for the next poll. */
@@ -220,11 +221,13 @@ final class PairMonitor {
         }
         if (awaitingLockstep) {
             if (isInLockstep(reply)) {
-                ColoSecondary.removeRewritersIfRelayed(
-                        member.qmp(), member.replica().spec().nics().size());
+                LockstepHandshake.finish(member.qmp());
                 member.startFollowing();
             } else if (reply.path("status").asText().equals("active")) {
                 requestHugePages();
+            } else {
+                LockstepHandshake.acceptIfRequested(
+                        member.qmp(), member.replica().spec().nics().size());
             }
             return;
         }

@@ -18,6 +18,7 @@ import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.QuorumChildReplacer;
+import dev.belay.qemu.replication.StreamDescription;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -104,6 +105,8 @@ public final class PrimaryDetacher {
         if (isLockstep) {
             nicFilters.disconnect();
             relay.kill();
+            // The node process may have died just as it started the memory copy.
+            qmp.runAll(Stream.of(StreamDescription.restore()));
         }
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
