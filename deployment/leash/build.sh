@@ -6,7 +6,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/../setup/lib.sh"
 
 main() {
-  local key place repair
+  local key place
   # It is linked statically, so an update of libc needs a new build.
   key=$({ cat "$here"/*.[ch] "$here/build.sh" && { installed_packages / libc6-dev 2>/dev/null || true; }; } | sha256sum | cut -c 1-12)
   place=$belay_cache/leash-$key
@@ -16,11 +16,10 @@ main() {
     quietly "compiling the watchdog" "$belay_cache/leash.log" \
       gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker,foreign,epoch,threads}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,punch,trim}.c
-    for repair in pages flash; do
-      # With builtins, the replacement for memcpy could be compiled into a call to itself.
-      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -fno-builtin -U_FORTIFY_SOURCE \
-        -o "$belay_staging/belay-$repair.so" "$here/$repair.c"
-    done
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-flash.so" "$here"/{flash,tpm}.c
+    # With builtins, the replacement for memcpy could be compiled into a call to itself.
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -fno-builtin -U_FORTIFY_SOURCE \
+      -o "$belay_staging/belay-pages.so" "$here/pages.c"
     chmod 755 "$belay_staging"
     publish "$belay_staging" "$place"
   fi

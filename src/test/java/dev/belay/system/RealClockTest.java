@@ -61,9 +61,12 @@ class RealClockTest {
         LAB.lab().awaitLockstep(VM, COPY_TIMEOUT);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() ->
-                        cluster.vm(VM).at("/lockstep/pausedMillis").asLong()
-                                > 3 * TOLERANCE.toMillis());
+                .until(() -> {
+                    // Each new connection causes a checkpoint.
+                    var _ = absoluteClockOffset(guest);
+                    return cluster.vm(VM).at("/lockstep/pausedMillis").asLong()
+                            > 3 * TOLERANCE.toMillis();
+                });
         awaitAccurateClock(guest);
 
         CommandClient.forRootCommand(guest, "systemctl stop qemu-guest-agent").sendAndCheckReply(1);

@@ -306,6 +306,9 @@ final class ReplicaStartSequence {
         if (installation.guestCpu().accelerator().equals("tcg")) {
             new LockstepRepairs(settings).enableIfProven(LockstepRepair.PAGES, replica);
         }
+        if (spec.tpmDiskIndex().isPresent()) {
+            new LockstepRepairs(settings).enableIfProven(LockstepRepair.FLASH, replica);
+        }
         UnflushedOverlays.disableFlushes(replica.files(), clusterVersion);
         var qmp =
                 launchQemu(

@@ -3,9 +3,13 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.DiskSpec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -15,55 +19,65 @@ import org.junit.jupiter.api.Timeout;
 @Tag("lockstep")
 @Timeout(1800)
 class RealPairMemoryTest {
-    private static final int CHECKPOINTS = Boolean.getBoolean("belay.deep") ? 5000 : 400;
+    private static final int ROUNDS = Boolean.getBoolean("belay.deep") ? 199 : 31;
+    private static final int CHECKPOINTS_PER_ROUND = 20;
+    private static final long MAX_GROWTH_PER_CHECKPOINT_KIB = 2;
 
-    /** Covers the free memory that QEMU's allocator keeps. */
-    private static final long MAX_GROWTH_KIB = 16 << 10;
+    private static final Pattern WRITABLE_MEMORY = Pattern.compile("VmData:\\s+(\\d+)");
 
-    /** Larger mappings hold the guest's memory and translated code, which fill up over time. */
-    private static final long MAX_HEAP_MAPPING_KIB = 100 << 10;
-
-    private static final Pattern MAPPING =
-            Pattern.compile("(?ms)^Size: +(\\d+).*?^Anonymous: +(\\d+)");
-
+    /** Uses the median round, because a healthy heap also grows and shrinks occasionally. */
     @Test
     void checkpointsLeakNoMemory() throws Exception {
         try (var lab = new PairLab()) {
-            lab.useDataDisk(PairLab.disk("data"), PairPurpose.LOCKSTEP);
+            lab.useDataDisk(DiskSpec.TPM_STATE, PairPurpose.LOCKSTEP);
+            lab.useSpec(lab.spec().withScreen(Optional.of(true)).withGuestAgent(true));
             lab.start(lab.a, 1);
             lab.enterLockstep(1);
             var primary = lab.qemuProcess(lab.a, 1);
             var secondary = lab.qemuProcess(lab.b, 2);
-            forceCheckpoints(lab, 50);
-            long primaryBefore = heapKib(primary);
-            long secondaryBefore = heapKib(secondary);
+            var primaryGrowth = new ArrayList<Long>();
+            var secondaryGrowth = new ArrayList<Long>();
 
-            forceCheckpoints(lab, CHECKPOINTS);
+            for (int round = 0; round < ROUNDS; round++) {
+                long primaryBefore = allocatedKib(primary);
+                long secondaryBefore = allocatedKib(secondary);
+                forceCheckpoints(lab);
+                primaryGrowth.add(allocatedKib(primary) - primaryBefore);
+                secondaryGrowth.add(allocatedKib(secondary) - secondaryBefore);
+            }
 
-            long primaryGrowth = heapKib(primary) - primaryBefore;
-            long secondaryGrowth = heapKib(secondary) - secondaryBefore;
             System.out.printf(
-                    "measured: in %d checkpoints, the primary grew by %d KiB and the secondary by %d KiB%n",
-                    CHECKPOINTS, primaryGrowth, secondaryGrowth);
-            assertThat(primaryGrowth).isLessThan(MAX_GROWTH_KIB);
-            assertThat(secondaryGrowth).isLessThan(MAX_GROWTH_KIB);
+                    "measured: KiB per round on the primary %s, on the secondary %s%n",
+                    primaryGrowth, secondaryGrowth);
+            assertThat(
+                            lab.a
+                                    .hypervisor()
+                                    .inspector()
+                                    .lockstepStatistics()
+                                    .getFirst()
+                                    .divergedCheckpoints())
+                    .isGreaterThan(ROUNDS * CHECKPOINTS_PER_ROUND / 2);
+            assertThat(List.of(primaryGrowth, secondaryGrowth))
+                    .allSatisfy(growth ->
+                            assertThat(growth.stream().sorted().toList().get(ROUNDS / 2))
+                                    .isLessThan(
+                                            CHECKPOINTS_PER_ROUND * MAX_GROWTH_PER_CHECKPOINT_KIB));
         }
     }
 
     /** Each new connection needs a checkpoint. */
-    private static void forceCheckpoints(PairLab lab, int count) throws IOException {
-        for (int index = 0; index < count; index++) {
+    private static void forceCheckpoints(PairLab lab) throws IOException {
+        for (int index = 0; index < CHECKPOINTS_PER_ROUND; index++) {
             try (var connection = IdleEchoConnection.connect(lab.guestAddress(), 7, 60_000)) {
                 connection.verifyEcho();
             }
         }
     }
 
-    private static long heapKib(ProcessHandle qemu) throws IOException {
-        return MAPPING.matcher(Files.readString(Path.of("/proc/" + qemu.pid(), "smaps")))
-                .results()
-                .filter(mapping -> Long.parseLong(mapping.group(1)) < MAX_HEAP_MAPPING_KIB)
-                .mapToLong(mapping -> Long.parseLong(mapping.group(2)))
-                .sum();
+    /** Unlike the resident size, this does not change when the guest touches more of its memory. */
+    private static long allocatedKib(ProcessHandle qemu) throws IOException {
+        var status = Files.readString(Path.of("/proc/" + qemu.pid(), "status"));
+        return Long.parseLong(
+                WRITABLE_MEMORY.matcher(status).results().findFirst().orElseThrow().group(1));
     }
 }

@@ -10,7 +10,10 @@ public enum LockstepRepair {
     /** Keeps an emulated secondary from running code that a checkpoint has replaced. */
     PAGES("belay-pages"),
 
-    /** Makes checkpoints include the flash memory that holds the UEFI variables. */
+    /**
+     * Makes checkpoints include the flash memory that holds the UEFI variables, and keeps a
+     * secondary from leaking its TPM's state.
+     */
     FLASH("belay-flash");
 
     private final String baseName;

@@ -175,7 +175,7 @@ final class PairMonitor {
                                 statusPollPending.set(false);
                             }
                         },
-                        // Only the steps before lockstep block.
+                        // Only the steps before lockstep wait for QEMU or the disk.
                         awaitingLockstep ? Thread::startVirtualThread : Runnable::run);
     }
 
