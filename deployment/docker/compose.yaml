@@ -28,7 +28,7 @@ x-server: &server
   <<: *machine
   cap_add:
     - NET_ADMIN # encryption, VM NICs, the bridge, and the packet filter that isolates a VM when its lease expires
-    - NET_RAW # probes uplinks, and preserves a connection's packets during a takeover
+    - NET_RAW # probes uplinks
     - SYS_NICE # prioritizes the node over its VMs, so that high load is not mistaken for a failure
     - SYS_PTRACE # sends checkpoint messages without delay, which shortens checkpoints by up to 40 ms
     # Together with SYS_PTRACE, these let the node run QEMU as an unprivileged user and still control it.
