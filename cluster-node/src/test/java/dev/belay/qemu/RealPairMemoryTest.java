@@ -22,6 +22,7 @@ class RealPairMemoryTest {
     private static final int ROUNDS = Boolean.getBoolean("belay.deep") ? 199 : 31;
     private static final int CHECKPOINTS_PER_ROUND = 20;
     private static final long MAX_GROWTH_PER_CHECKPOINT_KIB = 2;
+    private static final long MAX_PRIMARY_GROWTH_KIB = 32 << 10;
 
     private static final Pattern WRITABLE_MEMORY = Pattern.compile("VmData:\\s+(\\d+)");
 
@@ -62,6 +63,10 @@ class RealPairMemoryTest {
                             assertThat(growth.stream().sorted().toList().get(ROUNDS / 2))
                                     .isLessThan(
                                             CHECKPOINTS_PER_ROUND * MAX_GROWTH_PER_CHECKPOINT_KIB));
+            // A buffer that grows by doubling leaves the median at zero.
+            assertThat(primaryGrowth.stream().mapToLong(Long::longValue).sum())
+                    .as("total growth of the primary")
+                    .isLessThan(MAX_PRIMARY_GROWTH_KIB);
         }
     }
 
