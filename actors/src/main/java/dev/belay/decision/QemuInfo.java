@@ -28,6 +28,10 @@ public record QemuInfo(
         return cpu.endsWith(SECURE_BOOT_SUFFIX);
     }
 
+    public String cpuDescription() {
+        return cpu.replace(SECURE_BOOT_SUFFIX, "");
+    }
+
     public QemuInfo withSecureBootInLockstep() {
         return new QemuInfo(
                 version, machine, accelerator, cpu + SECURE_BOOT_SUFFIX, lockstepProblem);

@@ -37,7 +37,7 @@ export const conditions = {
 export const levels = {
   RESTART: 'restarts on another server after a failure',
   COMPONENT: 'keeps running if a disk or uplink fails',
-  SYSTEM: 'keeps running if a server fails (lockstep)',
+  SYSTEM: 'keeps running if a server fails (lockstep; new connections are slower)',
 };
 
 const there = ['up', 'quarantined', 'maintenance'];

@@ -2247,7 +2247,7 @@ components:
         tookMs: {type: integer, format: int64, nullable: true, description: Null if the step has no duration}
     Node:
       type: object
-      required: [name, role, state, reachable, address, api, voter, incarnation, memoryMiB, reservedMiB, freeMiB, qemu, machine, accelerator, cpu, lockstep, vms, secondaries, maintenance, explanation, clockAheadSeconds, health, components, openToAll, cutOffFrom, needed]
+      required: [name, role, state, reachable, address, api, voter, incarnation, memoryMiB, reservedMiB, freeMiB, qemu, machine, accelerator, cpu, lockstep, vms, secondaries, maintenance, explanation, clockAheadSeconds, health, components, openToAll, cutOffFrom, needed, lockstepSecureBoot]
       properties:
         name: {type: string}
         role: {type: string, enum: [server, witness]}
@@ -2275,6 +2275,7 @@ components:
         openToAll: {type: boolean, nullable: true, description: Whether the node's API accepts remote requests without a token. Null if not yet reported}
         cutOffFrom: {type: array, items: {type: string}, description: 'Nodes that cannot communicate with this one in at least one direction, although other nodes can reach both'}
         needed: {type: boolean, description: Whether losing this node would cost the cluster its quorum}
+        lockstepSecureBoot: {type: boolean, nullable: true, description: Whether the server supports lockstep for VMs with Secure Boot}
     Component:
       type: object
       description: A part of a server that can fail independently

@@ -73,7 +73,8 @@ public record NodeView(
         List<Component> components,
         Optional<Boolean> openToAll,
         List<ServerName> cutOffFrom,
-        @WireName("needed") boolean neededForQuorum) {
+        @WireName("needed") boolean neededForQuorum,
+        Optional<Boolean> lockstepSecureBoot) {
 
     static NodeView of(
             NodeInfo node,
@@ -105,7 +106,7 @@ public record NodeView(
                 qemuInfo.map(QemuInfo::version),
                 qemuInfo.map(QemuInfo::machine),
                 qemuInfo.map(QemuInfo::accelerator),
-                qemuInfo.map(QemuInfo::cpu),
+                qemuInfo.map(QemuInfo::cpuDescription),
                 qemuInfo.map(info -> info.lockstepProblem().isEmpty()),
                 node.vms(),
                 secondaries,
@@ -127,7 +128,8 @@ public record NodeView(
                 components,
                 node.allowsAnonymousAccess(),
                 node.cutOffFrom(),
-                !quorum.canAffordToLose(node.name()));
+                !quorum.canAffordToLose(node.name()),
+                qemuInfo.map(QemuInfo::supportsSecureBootInLockstep));
     }
 
     private static String describeLostConnections(NodeInfo node) {

@@ -61,7 +61,8 @@ public final class PairEventHandler implements PairListener {
         switch (name) {
             case "COLO_EXIT" -> {
                 if (data.path("reason").asText().equals("error")) {
-                    peerLossHandler.onPeerLost("the checkpoint stream was interrupted");
+                    peerLossHandler.onPeerLost(
+                            "the checkpoint stream was interrupted by a failure of QEMU, the relay or the network");
                 }
             }
             case "SHUTDOWN" -> {

@@ -146,7 +146,7 @@ final class FailoverCoverage {
                         || !ServerEligibility.refusalsReportedByServers(refusals).isEmpty();
         if (vm.pairingAttempts().failures() > 0 && wasSyncAttempted) {
             return refusals.isEmpty()
-                    ? "Replication was interrupted (see belay events) and will be retried after a delay."
+                    ? "Replication restarts after a delay. To see why it ended, run belay events."
                     : "The last sync attempt failed (%s). Retrying after a delay."
                             .formatted(joinRefusals(refusals));
         }
