@@ -141,7 +141,6 @@ class BriefOutageTest {
     }
 
     @Test
-    @Tag("smoke")
     void gracefulRebootEvacuatesVms() {
         var server = cluster.serverOf("mirrored");
         var initialEpoch = cluster.epoch("mirrored");

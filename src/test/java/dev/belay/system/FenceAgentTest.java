@@ -21,7 +21,6 @@ class FenceAgentTest {
     private static final String VM = "fenced";
 
     @Test
-    @Tag("smoke")
     void workingAgentPowersServerOffAndConfirmsFencing() {
         try (var lab = startLab(FenceBehavior.WORKS)) {
             var cluster = new ClusterDriver(lab);

@@ -76,7 +76,6 @@ class LockstepQuorumLossTest {
      * if they do not find the servers soon enough.
      */
     @Test
-    @Tag("smoke")
     void pairKeepsRunningWhenNoSideHasQuorum() {
         var initialPids = serverNodePids();
         assertSurvivesPartition(

@@ -32,7 +32,6 @@ class UnhealthyServerMigrationTest {
      * The guest numbers its replies, so the last number must equal the count of received replies.
      */
     @Test
-    @Tag("smoke")
     void vmMigratesWhenServerLosesUplink() {
         var guest = cluster.createVm(VM_NAME, TestVm.Disk.EPHEMERAL);
         var bootId = guest.bootId();
