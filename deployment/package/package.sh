@@ -107,7 +107,7 @@ copy_parts() {
   name_qemu >"$home/qemu/build"
   cp "$leash" "$home/leash"
   installed_packages / libc6-dev >"$home/packages.txt" # linked into the watchdog
-  cp "${leash%/*}"/belay-*.so "$home/"
+  cp "${leash%/*}"/belay-{*.so,links} "$home/"
   cp "$guest"/{vmlinux,vmlinuz,initrd,packages.txt} "$home/guest/"
   sed "s|/opt/belay|/usr/lib/belay|g" "$root/deployment/package/vm.yaml" >"$home/guest/vm.yaml"
   cp -r "$root/target/lib" "$home/lib"
@@ -210,7 +210,7 @@ needed_libc() {
 set_apart() { # <Belay's folder>
   local part
   mkdir "$1/dist"
-  for part in belay belay.aot belay-{flash,pages,seek}.so clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
+  for part in belay belay.aot belay-{flash,pages,seek}.so belay-links clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
   install -m 755 "$root/deployment/package/front" "$1/belay"
 }
 

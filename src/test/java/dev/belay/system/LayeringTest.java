@@ -66,7 +66,7 @@ class LayeringTest {
     void decisionPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.decision",
-                "alert drill",
+                "alert drill link",
                 "status",
                 "backup image membership upgrade",
                 "vm",
@@ -86,7 +86,7 @@ class LayeringTest {
                 "lab doctor setup",
                 "node",
                 "feature",
-                "cli fencing",
+                "cli fencing link",
                 "adoption",
                 "importer",
                 "config spec",
@@ -106,7 +106,7 @@ class LayeringTest {
     void featuresDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.feature",
-                "adoption alert backup drill encryption image importing membership upgrade",
+                "adoption alert backup drill encryption image importing link membership upgrade",
                 "access status",
                 "server vm",
                 ".");

@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import dev.belay.decision.link.ClusterLinks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -55,7 +56,7 @@ class WireNamesTest {
                     ServerInput.Request.class,
                     ClusterInput.class,
                     AccessInput.class,
-                    RevokedSessions.RevokeSession.class,
+                    RevokedSessions.RevokeSession.class, ClusterLinks.Input.class,
                     BackupPlanInput.class,
                     DrillPlanInput.class,
                     EncryptionInput.class,

@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
@@ -114,7 +115,9 @@ public final class Singletons {
                     RevokedSessions::apply,
                     revoked -> revoked.sessions().size() + " revoked sessions");
 
-    public static final List<Singleton<?, ?, ?>> ALL =
+    public static final Singleton<ClusterLinks.Input, ClusterLinks.Event, ClusterLinks> LINKS = new Singleton<>(SHARED_REGION, "links", ClusterLinks.Event.class, ClusterLinks.NONE, ClusterLinks::decide, ClusterLinks::apply);
+
+public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
                     ACCOUNTS,
@@ -123,7 +126,7 @@ public final class Singletons {
                     DRILL_PLAN,
                     BACKUP_PLANS,
                     BACKUP_LOCKS,
-                    REVOKED_SESSIONS);
+                    REVOKED_SESSIONS, LINKS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

@@ -66,7 +66,7 @@ final class KnownKeys {
                 "journal.port",
                 "detour.port",
                 "cluster.join-port",
-                "tunnel.port");
+                "cluster.link-port", "tunnel.port");
         register(SettingType.any(), "tunnel.program");
         register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote");
         register(SettingType.oneOf("3", "5", "0"), "cluster.voters");

@@ -1,5 +1,7 @@
 package dev.belay.http;
 
+import java.util.Optional;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -32,4 +34,14 @@ public record ApiContext(
     public <S> S state(Singleton<?, ?, S> singleton) {
         return reader.state(singleton);
     }
+
+/**
+ * Sends a caller's request to an entity that exists once per cluster, and returns its new state. The request must be safe to repeat.
+ *
+ * @param description what the request does, such as "add a link"
+ */
+public <I, S> S submit(HttpRequest request, String description, Singleton<I, ?, S> singleton, I input) {
+ return replyAwaiter().await(ReplyAwaiter.RequestInfo.idempotent(description, request.getUri().path()),
+   entities.request(singleton, input, Optional.of(Caller.of(request).auditRecord(input))), ReplyAwaiter.asConflict("Nothing was changed."));
+}
 }

@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import dev.belay.feature.link.LinkFeature;
+import dev.belay.link.LocalLinks;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.config.Manual;
@@ -62,7 +64,7 @@ final class Features {
     record Dependencies(
             JournalFeed feed,
             Optional<LeaseRenewer> leaseRenewer,
-            Tunnel tunnel,
+            Tunnel tunnel, LocalLinks links,
             DrillRunner.DrillActorGateway drills,
             Optional<BulkQueue> bulkQueue,
             Consumer<Boolean> accountsListener,
@@ -101,7 +103,7 @@ final class Features {
                         node, dependencies.restartNode(), dependencies.leaveCluster()));
         addAndStart(AccessFeature.of(node, accountCache));
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
-        addAndStart(ImageFeature.of(node));
+        addAndStart(LinkFeature.of(node, dependencies.links(), dependencies.tunnel())); addAndStart(ImageFeature.of(node));
         addAndStart(new Feature(VmFeature::resources));
         var stagingArea =
                 dependencies

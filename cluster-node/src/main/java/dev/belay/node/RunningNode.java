@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.link.LocalLinks;
 import static java.util.stream.Collectors.toMap;
 
 import dev.belay.cluster.ClusterModel;
@@ -131,7 +132,9 @@ public final class RunningNode {
         ProcessPriority.raise();
         DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
         DataDirectory.requireCurrentMembers(settings);
-        // Encryption must be set up before anything is sent to other nodes.
+        var links = new LocalLinks(settings, LocalTunnel::runCommand);
+links.start();
+// Encryption must be set up before anything is sent to other nodes.
         var tunnel = LocalTunnel.start(settings);
         // Renew the lease through other nodes until the local journal is up. The journal starts so
         // slowly that the lease could otherwise expire.
@@ -169,7 +172,7 @@ public final class RunningNode {
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
         var node =
                 startActors(
-                        settings, journal, serverServices, disarmCountdown, livenessPort, tunnel);
+                        settings, journal, serverServices, disarmCountdown, livenessPort, tunnel, links);
         ProcessExit.flushLogOnShutdownAfter(node.system.getWhenTerminated());
         livenessPort.setRemovalListener(uid ->
                 QuickSplitBrainResolver.onMemberRemoved(Adapter.toClassic(node.system), uid));
@@ -393,7 +396,7 @@ public final class RunningNode {
             Optional<ServerServices> serverServices,
             DisarmCountdown disarmCountdown,
             LivenessPort livenessPort,
-            Tunnel tunnel) {
+            Tunnel tunnel, LocalLinks links) {
         var actorsStarted = new CompletableFuture<NodeGuardian.Actors>();
         var tasks = new CopyOnWriteArrayList<PeriodicTask>();
         Consumer<PeriodicTask> taskStarter =
@@ -562,13 +565,13 @@ public final class RunningNode {
                 new Features.Dependencies(
                         feed,
                         leaseRenewer,
-                        tunnel,
+                        tunnel, links,
                         wiring.drillActorGateway(),
                         serverServices.map(ServerServices::bulkQueue),
                         accountsListener,
                         version -> recordClusterVersion(settings, version),
                         restart,
-                        () -> exitAfterRemoval(settings, model, wiring, tunnel)),
+                        () -> exitAfterRemoval(settings, model, wiring, tunnel, links)),
                 taskStarter);
         fenceAgentMonitor.start();
         return new RunningNode(system, wiring);
@@ -576,11 +579,11 @@ public final class RunningNode {
 
     /** Reports that this removed node no longer runs any VMs, and then exits. */
     private static void exitAfterRemoval(
-            NodeSettings settings, ClusterModel model, Wiring wiring, Tunnel tunnel) {
+            NodeSettings settings, ClusterModel model, Wiring wiring, Tunnel tunnel, LocalLinks links) {
         LOG.warn("this node was removed from the cluster; exiting");
         // Tear down the tunnel in a hook, because the journal may also detect the removal and halt
         // the process first.
-        ProcessExit.setHaltHook(tunnel::tearDown);
+        ProcessExit.setHaltHook(() -> { tunnel.tearDown(); links.tearDown(); });
         var self = settings.self().name();
         wiring.tellServerActor(self, new ServerNode.Leave());
         Await.until(LEAVE_TIMEOUT, () -> model.server(self).flatMap(ServerState::asLive).isEmpty());

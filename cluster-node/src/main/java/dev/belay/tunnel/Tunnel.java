@@ -1,5 +1,6 @@
 package dev.belay.tunnel;
 
+import java.util.OptionalInt;
 import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
@@ -201,7 +202,10 @@ public final class Tunnel {
         }
     }
 
-    private void updateFirewall() {
+    /** Sets the smallest MTU of the added cluster links, or empty if there is only the main link. */
+public synchronized void setAddedLinkMtu(OptionalInt mtu) { if (device.updateAddedLinkMtu(mtu) && isPlanApplied) { applyPlan(); } }
+
+private void updateFirewall() {
         if (plan.portsClosed() && !plan.isBootstrap()) {
             firewall.closePorts();
         } else {

@@ -1,5 +1,6 @@
 package dev.belay.tunnel;
 
+import java.util.OptionalInt;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -31,7 +32,7 @@ final class TunnelDevice {
 
     private static final Logger LOG = LoggerFactory.getLogger(TunnelDevice.class);
     private static final Path NICS_DIR = Path.of("/sys/class/net");
-    private static final Path IPV4_CONF_DIR = Path.of("/proc/sys/net/ipv4/conf");
+    
 
     private static final int MAX_OVERHEAD_BYTES = 80;
 
@@ -78,14 +79,6 @@ final class TunnelDevice {
     private static final Pattern TABLE_ENTRY = Pattern.compile("(?m)^(unreachable )?(\\d\\S+)");
 
     /**
-     * In strict mode, reverse path filtering drops a packet if the reply would leave through a
-     * different device.
-     */
-    private static final String RP_FILTER_STRICT = "1";
-
-    private static final String RP_FILTER_LOOSE = "2";
-
-    /**
      * WireGuard's state for one peer.
      *
      * @param hasHandshake whether a session key has been negotiated
@@ -99,6 +92,10 @@ final class TunnelDevice {
     private final Supplier<String> localAddress;
     private List<DirectRoute> appliedDirectRoutes = List.of();
     private int appliedMtu;
+
+/** The smallest MTU of the added cluster links; empty if there is only the main link. */
+private OptionalInt addedLinkMtu = OptionalInt.empty();
+
 
     /**
      * Creates the object without changing any kernel state.
@@ -149,11 +146,13 @@ final class TunnelDevice {
     }
 
     private int tunnelMtu() {
-        return appliedDirectRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU)
-                - MAX_OVERHEAD_BYTES;
-    }
+        int mainMtu = appliedDirectRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU);
+return Math.min(mainMtu, addedLinkMtu.orElse(mainMtu)) - MAX_OVERHEAD_BYTES; }
 
-    /** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
+/** Returns whether the value has changed, in which case {@link #configure} must be called again. */
+boolean updateAddedLinkMtu(OptionalInt mtu) { boolean hasChanged = !mtu.equals(addedLinkMtu); addedLinkMtu = mtu; return hasChanged; }
+
+/** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
     boolean hasStaleMtu() {
         return tunnelMtu() != appliedMtu;
     }
@@ -228,11 +227,11 @@ final class TunnelDevice {
     /** Returns the direct routes by peer address, omitting peers that currently have none. */
     private Map<String, DirectRoute> findDirectRoutes(List<TunnelPeer> peers) {
         var directRoutes = new HashMap<String, DirectRoute>();
+// The join port always uses the main link.
         var queries =
                 peers.stream()
                         .map(peer ->
-                                "route get %s ipproto 17 sport %d dport %d\n"
-                                        .formatted(peer.address(), wireGuardPort, wireGuardPort))
+                                "route get %s ipproto 6 dport %d\n".formatted(peer.address(), joinPort))
                         .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         ROUTE.matcher(output)
@@ -301,7 +300,10 @@ final class TunnelDevice {
                         "route replace %s/32 dev %s src %s table %d %s\n"
                                 .formatted(
                                         peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
-            } else if (directRoute.isPresent()) {
+            } else if (addedLinkMtu.isPresent()) {
+// Leave the choice of a link to the next routing rule.
+routes.append("route replace throw %s/32 table %d %s\n".formatted(peer.address(), PEER_TABLE, KERNEL_PROTOCOL));
+} else if (directRoute.isPresent()) {
                 // Give the direct route the tunnel's MTU too. Otherwise, larger packets that are in
                 // flight when the route switches to the tunnel would be lost, and retransmitting
                 // them would take 0.2 s.
@@ -423,25 +425,11 @@ final class TunnelDevice {
         var devices = new ArrayList<>(nics);
         devices.add(NAME);
         try {
-            boolean isStrictGlobally = hasStrictRpFilter("all");
-            for (var nic : devices) {
-                if (isStrictGlobally || hasStrictRpFilter(nic)) {
-                    Files.writeString(rpFilterFile(nic), RP_FILTER_LOOSE);
-                }
-            }
-        } catch (IOException e) {
+            ReversePathFilter.loosen(devices);} catch (IOException e) {
             LOG.warn(
                     "cannot relax strict reverse path filtering ({}); this node may drop tunnel traffic until all nodes use the tunnel",
                     e.getMessage());
         }
-    }
-
-    private static boolean hasStrictRpFilter(String nic) throws IOException {
-        return Files.readString(rpFilterFile(nic)).strip().equals(RP_FILTER_STRICT);
-    }
-
-    private static Path rpFilterFile(String nic) {
-        return IPV4_CONF_DIR.resolve(nic).resolve("rp_filter");
     }
 
     /** Returns each peer's status by public key. */

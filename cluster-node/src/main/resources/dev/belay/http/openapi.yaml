@@ -1192,6 +1192,46 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /cluster/links:
+    get:
+      tags: [cluster]
+      operationId: listLinks
+      x-role: viewer
+      summary: List the added cluster links and the state of each path between two nodes
+      responses:
+        '200': {description: This node's view, content: {application/json: {schema: {$ref: '#/components/schemas/Links'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      tags: [cluster]
+      operationId: addLink
+      x-role: admin
+      summary: 'Add a cluster link, or update its preference and addresses'
+      parameters:
+        - {name: subnet, in: query, description: 'An IPv4 subnet, such as 10.1.0.0/24', required: true, schema: {type: string}}
+        - {name: prefer, in: query, description: Use this link even while the main link works, schema: {type: boolean, default: false}}
+      responses:
+        '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Links'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [cluster]
+      operationId: removeLink
+      x-role: admin
+      summary: Remove a cluster link unless two nodes depend on it
+      parameters:
+        - {name: subnet, in: query, description: 'An IPv4 subnet, such as 10.1.0.0/24', required: true, schema: {type: string}}
+      responses:
+        '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Links'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /events:
     get:
       tags: [cluster]
@@ -2557,6 +2597,37 @@ components:
         name: {type: string}
         release: {type: string, nullable: true, description: Null if the node is unreachable or runs one of the first two releases}
         speaks: {type: array, items: {type: integer, format: int32}, description: The cluster versions that the node supports. Empty if it is unreachable}
+    Links:
+      type: object
+      required: [links, paths, warnings]
+      properties:
+        links: {type: array, items: {$ref: '#/components/schemas/Link'}}
+        paths: {type: array, items: {$ref: '#/components/schemas/LinkPath'}, description: Only between reachable nodes that share several links}
+        warnings: {type: array, items: {type: string}}
+    Link:
+      type: object
+      required: [subnet, preferred, addresses]
+      properties:
+        subnet: {type: string}
+        preferred: {type: boolean}
+        addresses: {type: array, items: {$ref: '#/components/schemas/LinkAddress'}}
+    LinkAddress:
+      type: object
+      required: [node, address]
+      properties:
+        node: {type: string}
+        address: {type: string}
+    LinkPath:
+      type: object
+      required: [from, to, link, state, inUse, lossPercent, roundTripMicros]
+      properties:
+        from: {type: string}
+        to: {type: string}
+        link: {type: string, description: 'A subnet, or main'}
+        state: {type: string, enum: [UP, LOSSY, DOWN, UNKNOWN]}
+        inUse: {type: boolean}
+        lossPercent: {type: integer, format: int32}
+        roundTripMicros: {type: integer, format: int32}
     Encryption:
       type: object
       required: [wanted, closed, nodes]

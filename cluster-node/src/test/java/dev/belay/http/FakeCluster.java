@@ -1,5 +1,8 @@
 package dev.belay.http;
 
+import dev.belay.decision.link.LinkReport;
+import dev.belay.feature.link.LinkFeature;
+import dev.belay.decision.link.LinkSurvey;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -945,7 +948,7 @@ public final class FakeCluster
                                 backupHistory,
                                 new SnapshotRecorder(this, this, backupHistory.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
-                        EncryptionFeature.resources(api),
+                        EncryptionFeature.resources(api), LinkFeature.resources(api, this::surveyLinks),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage, imageTransfer),
                         ImportFeature.resources(api, importStagingArea),
@@ -1019,4 +1022,15 @@ public final class FakeCluster
         return openGuestEndpoint(
                 ((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
     }
+
+/** Each node has an address in 10.0.0.0/24, which is the main link, and one in 10.1.0.0/24. */
+private LinkSurvey surveyLinks() {
+ var names = nodes().stream().map(NodeInfo::name).toList();
+ var reports = new ArrayList<LinkReport>();
+ for (var name : names) {
+  int host = reports.size() + 1;
+  reports.add(new LinkReport(name.value(), "10.0.0." + host, List.of(new LinkReport.NicAddress("eth0", "10.0.0." + host, 24, 1500), new LinkReport.NicAddress("eth1", "10.1.0." + host, 24, 1500)), List.of(), ""));
+ }
+ return new LinkSurvey(state(Singletons.LINKS), names, reports);
+}
 }

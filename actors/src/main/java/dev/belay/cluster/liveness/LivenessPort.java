@@ -55,6 +55,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 endpoint                      belay/1 endpoint OPEN | GUARDED (API requires a token)
  *  belay/1 leaving                       belay/1 leaving YES (machine is shutting down) | NO
  *  belay/1 report                        belay/1 report FIELD … (see NodeReport)
+ *  belay/1 links                         belay/1 links JSON (see LinkReportExchange)
  *  belay/1 running                       belay/1 running VM:EPOCH … (see RunningReplicaCheck)
  *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
  *  belay/1 discard                       (echoes the request; see BandwidthProbe)

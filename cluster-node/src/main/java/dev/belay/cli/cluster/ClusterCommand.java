@@ -19,12 +19,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code belay cluster}, which manages the encryption of cluster traffic. The API field
+ * Implements {@code belay cluster} and its subcommands for encryption. The API field
  * "closed" is true once a node has closed its unencrypted ports.
  */
 @Command(
         name = "cluster",
-        description = "Manage encryption and node addresses, or recover the cluster.")
+        subcommands = {LinkCommand.class},
+description = "Manage links, encryption, addresses and failover capacity; shut down or recover the cluster.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION_PATH = "/cluster/encryption";
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
@@ -234,4 +235,7 @@ public final class ClusterCommand extends ApiCommand {
                                     session.out(), nodes, "name", "key", "encrypted", "closed"));
         });
     }
+
+@Command(description = "Show the cluster links, with their state, loss and round-trip time.")
+int links() { return connection.run(LinkCommand::list); }
 }

@@ -66,7 +66,7 @@ public final class AlertFeature {
                 certificateFile.isEmpty()
                         ? "Restart that node to generate a new certificate. The fingerprint will change."
                         : "Renew %s, then restart that node.".formatted(certificateFile);
-        var speedMonitor = SpeedMonitor.of(settings);
+        var speedMonitor = SpeedMonitor.of(settings, node.reader());
         Supplier<NodeReport> localReport =
                 () ->
                         new NodeReport(

@@ -1,5 +1,6 @@
 package dev.belay.feature.status;
 
+import java.util.function.Supplier;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -8,23 +9,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Measures the traffic on the network interface that has a given address. Not thread-safe. */
+/** Measures the traffic on the network interfaces that have the given addresses. Not thread-safe. */
 final class InterfaceTraffic {
     private static final Path COUNTERS = Path.of("/proc/net/dev");
     private static final int RECEIVED_BYTES_COLUMN = 1;
     private static final int SENT_BYTES_COLUMN = 9;
 
-    private final String address;
+    private final Supplier<List<String>> addresses;
     private TimeMark lastReadAt = TimeMark.now();
     private long lastBytes;
 
-    InterfaceTraffic(String address) {
-        this.address = address;
+    InterfaceTraffic(Supplier<List<String>> addresses) { this.addresses = addresses;
     }
 
     /** Returns the bytes per second in both directions since the last call, or 0 if unknown. */
     long rateSinceLastCall() {
-        long bytes = readBytes();
+        long bytes = addresses.get().stream().mapToLong(InterfaceTraffic::readBytes).sum();
         long newBytes = lastBytes == 0 ? 0 : Math.max(0, bytes - lastBytes);
         long millis = Math.max(1, lastReadAt.elapsed().toMillis());
         lastBytes = bytes;
@@ -32,7 +32,7 @@ final class InterfaceTraffic {
         return newBytes * 1000 / millis;
     }
 
-    private long readBytes() {
+    private static long readBytes(String address) {
         try {
             var device = NetworkInterface.getByInetAddress(InetAddress.getByName(address));
             return device == null ? 0 : totalBytes(Files.readAllLines(COUNTERS), device.getName());

@@ -1,5 +1,8 @@
 package dev.belay.feature.status;
 
+import java.util.stream.Stream;
+import dev.belay.admin.ClusterReader;
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
@@ -57,13 +60,14 @@ public final class SpeedMonitor {
         this.trafficRate = trafficRate;
     }
 
-    public static SpeedMonitor of(NodeSettings settings) {
+    public static SpeedMonitor of(NodeSettings settings, ClusterReader reader) {
+Supplier<List<String>> addresses = () -> Stream.concat(Stream.of(settings.self().address()), reader.state(Singletons.LINKS).addressesOf(settings.self().name()).stream()).toList();
         return new SpeedMonitor(
                 settings.nodeDirectory(),
                 settings.duration("journal.election-timeout-min"),
                 LinkMeter.onPort(settings.livenessPorts().node()),
                 new FsyncProbe(settings.dataDir().resolve("journal"))::measure,
-                new InterfaceTraffic(settings.self().address())::rateSinceLastCall);
+                new InterfaceTraffic(addresses)::rateSinceLastCall);
     }
 
     /** Returns the measuring task, which the caller starts. */

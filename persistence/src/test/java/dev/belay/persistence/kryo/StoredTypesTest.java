@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.decision.link.ClusterLinks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -541,7 +542,7 @@ class StoredTypesTest {
         samples.put(
                 "cluster.BackupRemoved/1",
                 new BackupPlanEvent.BackupRemoved(TIMESTAMP, vm, "id", "pre", "/backup/web-1"));
-        samples.put("cluster.BackupLocked/1", lock);
+        samples.putAll(clusterFeatureSamples()); samples.put("cluster.BackupLocked/1", lock);
         samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(TIMESTAMP, "1"));
         samples.put("cluster.state.BackupLocks/1", new BackupLocks(List.of(lock)));
         samples.putAll(
@@ -873,4 +874,12 @@ class StoredTypesTest {
                         "vm.state.GoingSolo/" + pairStateVersion,
                         new VmState.GoingSolo(vm, SECONDARY_REPLICA_ID, PRIMARY_REPLICA_ID)));
     }
+
+private static Map<String, Object> clusterFeatureSamples() {
+var samples = new HashMap<String, Object>();
+var link = new ClusterLinks.Link("10.1.0.0/24", true, List.of(new ClusterLinks.NodeAddress(ALPHA, "10.1.0.1")));
+samples.put("cluster.state.Links/1", new ClusterLinks(List.of(link)));
+samples.put("cluster.LinkSaved/1", new ClusterLinks.LinkSaved(TIMESTAMP, link));
+samples.put("cluster.LinkRemoved/1", new ClusterLinks.LinkRemoved(TIMESTAMP, link.subnet()));
+return samples; }
 }
