@@ -1,5 +1,6 @@
 package dev.belay.replica;
 
+import java.util.function.BooleanSupplier;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
@@ -123,6 +124,14 @@ public interface ServerInspector {
     void sampleLoad();
 
     LoadHistory loadHistory();
+
+/**
+ * Probes a guest in the background. A failed check becomes the replica's problem.
+ *
+ * @param spec the VM's current specification, whose check can change while the guest runs
+ * @param isExcused whether the cluster's state would explain a failed probe
+ */
+void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused);
 
     /** Lists the bridges that VMs can be attached to. */
     CompletionStage<List<String>> bridges();

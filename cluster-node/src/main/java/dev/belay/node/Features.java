@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.feature.vm.GuestHealthTask;
 import dev.belay.feature.link.LinkFeature;
 import dev.belay.link.LocalLinks;
 import dev.belay.cluster.JournalFeed;
@@ -104,7 +105,7 @@ final class Features {
         addAndStart(AccessFeature.of(node, accountCache));
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
         addAndStart(LinkFeature.of(node, dependencies.links(), dependencies.tunnel())); addAndStart(ImageFeature.of(node));
-        addAndStart(new Feature(VmFeature::resources));
+        addAndStart(new Feature(VmFeature::resources, GuestHealthTask.of(node)));
         var stagingArea =
                 dependencies
                         .bulkQueue()

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import java.util.function.BooleanSupplier;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
@@ -373,4 +374,6 @@ final class QemuServerInspector implements ServerInspector {
     public boolean hasRunningDiskJob(VmName vm) {
         return backupLauncher.isBusy(vm);
     }
+
+@Override public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) { findActiveReplica(spec.name()).ifPresent(replica -> replica.health().probeAsync(spec, isExcused)); }
 }

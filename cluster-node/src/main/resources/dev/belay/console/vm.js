@@ -34,6 +34,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
       ${vm.adopted ? html`<dt>In libvirt</dt><dd>${vm.adopted.domain}. Open its screen in virt-manager.</dd>` : nothing}
       <dt>Resources</dt><dd>${plural(vm.cpus, 'CPU')}, ${gib(vm.memoryMiB)}</dd>
       ${vm.adopted ? nothing : html`<dt>Firmware</dt><dd>${{ UEFI: 'UEFI', UEFI_SECURE: 'UEFI with Secure Boot' }[vm.firmware] ?? 'BIOS'}${vm.disks.some((disk) => disk.bus === 'TPM') ? ', TPM 2.0' : ''}</dd>`}
+      ${vm.healthCheck ? html`<dt>Health check</dt><dd>${{ AGENT: 'Guest agent', WATCHDOG: 'Watchdog device' }[vm.healthCheck.type] ?? `TCP port ${vm.healthCheck.port}`}; a failure ${vm.healthCheck.restart ? 'restarts the VM' : 'raises an alert'}</dd>` : nothing}
       ${vm.after ? html`<dt>Starts after</dt><dd>${vm.after.join(', ')}</dd>` : nothing}
       ${vm.placement.apart ? html`<dt>Anti-affinity group</dt><dd>${vm.placement.apart}</dd>` : nothing}
       ${vm.lockstep ? html`<dt>Checkpoints</dt><dd>${vm.lockstep.perSecond.toFixed(1)} per second, each pausing the guest for ${seconds(vm.lockstep.pauseMillis)}</dd>` : nothing}

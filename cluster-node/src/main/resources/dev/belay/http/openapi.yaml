@@ -1720,6 +1720,7 @@ components:
         cpu: {type: string, description: 'x86-64-v2, x86-64-v3, host, a QEMU model, auto (the highest level that all servers have) or none (the setting of the server). Flags may follow, as in EPYC,+pdpe1gb. Default: auto for a new VM, otherwise unchanged'}
         cpuFlags: {type: array, items: {type: string}, description: 'CPU flags to add. auto stands for the mitigations and Hyper-V enlightenments that all servers have. Default: auto for a new VM, otherwise unchanged'}
         bootOrder: {type: array, items: {type: string}, description: 'Names of disks and CD drives. Other CD drives follow. Default: the first disk for a new VM, otherwise unchanged'}
+        healthCheck: {$ref: '#/components/schemas/HealthCheck'}
         uuid: {type: string, description: 'The SMBIOS UUID, auto or none. Default: auto for a new VM, otherwise unchanged'}
         rng: {type: boolean, description: 'Add a virtio random number device. Default: true for a new VM, otherwise unchanged'}
         tpm: {type: boolean, description: 'Add a TPM 2.0. Default: true for a new Windows VM with UEFI, otherwise unchanged'}
@@ -2118,6 +2119,7 @@ components:
         generationId: {type: string, description: Changes when the VM is restored. Absent if the VM has none}
         cpuFlags: {type: array, items: {type: string}, description: Absent if the VM has none}
         bootOrder: {type: array, items: {type: string}, description: 'Absent if the VM boots from its first disk, then from its CD drives'}
+        healthCheck: {$ref: '#/components/schemas/HealthCheck'}
         description: {type: string, maxLength: 1000, description: One line about the VM}
         tags: {type: array, items: {type: string}, maxItems: 16}
         after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
@@ -2628,6 +2630,17 @@ components:
         inUse: {type: boolean}
         lossPercent: {type: integer, format: int32}
         roundTripMicros: {type: integer, format: int32}
+    HealthCheck:
+      type: object
+      required: [type]
+      properties:
+        type: {type: string, description: 'agent, tcp or watchdog; uppercase in responses'}
+        port: {type: integer, format: int32, description: Required for tcp}
+        address: {type: string, description: 'For tcp. Default: the first address of the VM'}
+        timeoutSeconds: {type: integer, format: int32, default: 120, description: How long probes must fail}
+        bootSeconds: {type: integer, format: int32, default: 600, description: How long a booting guest has to pass}
+        restart: {type: boolean, default: false}
+        maxRestarts: {type: integer, format: int32, default: 3, description: The limit within 24 hours}
     Encryption:
       type: object
       required: [wanted, closed, nodes]

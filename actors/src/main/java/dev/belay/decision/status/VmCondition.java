@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
@@ -28,7 +29,7 @@ public enum VmCondition {
     /** The guest is shutting down and will start again. */
     REBOOTING,
     DOWN,
-    /** It is unknown whether the VM runs, because its server is unreachable or quorum is lost. */
+    /** It is unknown whether the VM runs, because its server is unreachable, quorum is lost or its health check fails. */
     @WireName("PERHAPS_DOWN")
     POSSIBLY_DOWN,
     STARTING,
@@ -63,7 +64,7 @@ public enum VmCondition {
     }
 
     private static VmCondition fromProtection(Present state, ClusterView view) {
-        return switch (VmExplanation.protection(state, view)) {
+        if (HealthRestarts.isFailing(state.vm())) { return POSSIBLY_DOWN; } return switch (VmExplanation.protection(state, view)) {
             case PROTECTED -> PROTECTED;
             case SYNCING -> SYNCING;
             case DEGRADED, UNPROTECTED -> UNPROTECTED;

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.spec.HealthCheckSection;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
 import dev.belay.decision.vm.placement.DeviceIdentity;
@@ -106,7 +107,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     private HttpResponse validateAndSend(Present state, VmSpec requested) {
-        var current = state.spec();
+        HealthCheckSection.validate(requested).ifPresent(error -> { throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, List.of(error)); }); var current = state.spec();
         var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!newSpec.startAfter().equals(current.startAfter())) {
             creationHandler.rejectCircularStartOrder(newSpec, List.of());

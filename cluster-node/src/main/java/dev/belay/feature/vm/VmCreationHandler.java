@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.spec.HealthCheckSection;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -347,7 +348,7 @@ record VmCreationHandler(
                         AddressConflicts.warnings(
                                 spec, Stream.concat(otherSpecs, batch.stream()), caller),
                         ResourceConflicts.warnings(spec, reader.vms()),
-                        CloudInitSection.warnings(spec),
+                        CloudInitSection.warnings(spec), HealthCheckSection.warnings(spec),
                         new HardwareResolver(reader)
                                 .commonCpuFlags(spec).missingMitigationsWarning().stream().toList(),
                         unknownDependencyWarnings(spec, batch),

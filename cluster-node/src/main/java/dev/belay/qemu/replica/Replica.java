@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.model.spec.HealthCheck;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.VmSpec;
@@ -61,7 +62,7 @@ public final class Replica {
     private final GuestSuspendHandler suspendHandler;
     private final PowerButton powerButton = new PowerButton(this);
     private final GuestClock guestClock = new GuestClock(this);
-    private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
+    private final GuestHealthMonitor health = new GuestHealthMonitor(this); private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
     private final GuestChannelFactory channels = new GuestChannelFactory(this, pauseTracker);
     private final GuestCdDrives cdDrives = new GuestCdDrives(this);
     private final LeaseExemption leaseExemption = new LeaseExemption(this);
@@ -170,7 +171,9 @@ public final class Replica {
         return libvirt;
     }
 
-    public TpmSaver tpmSaver() {
+    public GuestHealthMonitor health() { return health; }
+
+public TpmSaver tpmSaver() {
         return tpmSaver;
     }
 
@@ -359,7 +362,11 @@ public final class Replica {
      * effect, this method may repair the guest's bridge connections.
      */
     public Optional<String> problem() {
-        return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
+        var other = problemBesidesHealthCheck();
+// A failed check comes first, because it can restart the VM.
+return health.problem().filter(problem -> isRunning() && (other.isEmpty() || HealthCheck.isFailure(problem))).or(() -> other); }
+
+private Optional<String> problemBesidesHealthCheck() { return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
                 ? guestEvents
                         .problem()
                         .or(libvirt::externalChangeWarning)
@@ -544,7 +551,7 @@ public final class Replica {
             suspendHandler.wake();
         }
         guestClock.onQmpEvent(name, System.nanoTime());
-        pauseTracker.onQmpEvent(name);
+        pauseTracker.onQmpEvent(name); health.onQmpEvent(name);
     }
 
     /**

@@ -284,4 +284,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
             Files.deleteIfExists(vmDir);
         }
     }
+
+/** Exists from the expiry of the watchdog device until the guest reboots. */
+public Path healthVerdict() { return dir.resolve("health"); }
 }

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.spec.HealthCheck;
 import dev.belay.decision.link.ClusterLinks;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
@@ -8,7 +9,7 @@ final class ClusterFeatureTypes {
  private ClusterFeatureTypes() {}
 
  static void register(KryoTypes.Registry registry) {
-  registerLinks(registry);
+  registerLinks(registry); registry.nested(950, HealthCheck.class, since(4)); registry.nested(951, HealthCheck.Type.class, since(4));
  }
 
  private static void registerLinks(KryoTypes.Registry registry) {

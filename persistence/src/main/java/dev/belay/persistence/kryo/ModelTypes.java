@@ -42,7 +42,7 @@ public final class ModelTypes implements KryoTypes {
         registry.nested(102, Epoch.class);
         registry.nested(103, Incarnation.class);
         registry.nested(104, ReplicaId.class);
-        registry.extensible(105, SerializationDefaults.SPEC, 11, 17, 25, 28);
+        registry.extensible(105, SerializationDefaults.SPEC, 11, 17, 25, 29);
         registry.extensible(106, SerializationDefaults.DISK, 6, 7, 9);
         registry.extensible(107, SerializationDefaults.NIC, 3, 4, 7);
         registry.extensible(108, SerializationDefaults.BOOT, 3);

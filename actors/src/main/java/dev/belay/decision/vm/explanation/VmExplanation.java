@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.explanation;
 
+import dev.belay.decision.vm.state.HealthRestarts;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.SyncStage;
@@ -505,9 +506,7 @@ public final class VmExplanation {
         return state instanceof Present s && !ReplicaIds.isDownOrFailingOver(s)
                 ? s.vm().problem()
                         .map(problem ->
-                                "Since %s: %s. "
-                                        .formatted(
-                                                formatProblemTime(problem), problem.description()))
+                                "Since %s: %s. %s".formatted(formatProblemTime(problem), problem.description(), HealthRestarts.limitNotice(s.vm(), problem)))
                         .orElse("")
                 : "";
     }

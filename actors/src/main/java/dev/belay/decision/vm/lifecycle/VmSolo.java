@@ -140,7 +140,7 @@ final class VmSolo {
      * Makes the primary the winner after its guest panicked or powered off. Failing over would not
      * help, because the secondary's guest panics or powers off too.
      */
-    private static VmDecisionBuilder makePrimaryWinner(
+    static VmDecisionBuilder makePrimaryWinner(
             VmDecisionContext context, Lockstep state, String reason) {
         return recordWinner(
                 new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
