@@ -66,7 +66,7 @@ class LayeringTest {
     void decisionPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.decision",
-                "alert drill link",
+                "alert drill link shutdown",
                 "status",
                 "backup image membership upgrade",
                 "vm",
@@ -106,7 +106,7 @@ class LayeringTest {
     void featuresDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.feature",
-                "adoption alert backup drill encryption image importing link membership upgrade",
+                "adoption alert backup drill encryption image importing link membership shutdown upgrade",
                 "access status",
                 "server vm",
                 ".");

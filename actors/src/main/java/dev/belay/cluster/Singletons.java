@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
@@ -117,6 +118,8 @@ public final class Singletons {
 
     public static final Singleton<ClusterLinks.Input, ClusterLinks.Event, ClusterLinks> LINKS = new Singleton<>(SHARED_REGION, "links", ClusterLinks.Event.class, ClusterLinks.NONE, ClusterLinks::decide, ClusterLinks::apply);
 
+public static final Singleton<ClusterShutdown.Input, ClusterShutdown.Event, ClusterShutdown> SHUTDOWN = new Singleton<>(SHARED_REGION, "shutdown", ClusterShutdown.Event.class, ClusterShutdown.NONE, ClusterShutdown::decide, ClusterShutdown::apply);
+
 public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
@@ -126,7 +129,7 @@ public static final List<Singleton<?, ?, ?>> ALL =
                     DRILL_PLAN,
                     BACKUP_PLANS,
                     BACKUP_LOCKS,
-                    REVOKED_SESSIONS, LINKS);
+                    REVOKED_SESSIONS, LINKS, SHUTDOWN);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

@@ -68,7 +68,7 @@ final class KnownKeys {
                 "cluster.join-port",
                 "cluster.link-port", "tunnel.port");
         register(SettingType.any(), "tunnel.program");
-        register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote");
+        register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote", "cluster.power-off");
         register(SettingType.oneOf("3", "5", "0"), "cluster.voters");
         register(new MebibytesSetting(), "server.memory-mib");
         register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.vm.GuestHealthTask;
 import dev.belay.feature.link.LinkFeature;
 import dev.belay.link.LocalLinks;
@@ -115,7 +116,7 @@ final class Features {
         addAndStart(ServerFeature.of(node));
         addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
         addAndStart(DrillFeature.of(node, dependencies.drills()));
-        addAndStart(BackupFeature.of(node));
+        addAndStart(BackupFeature.of(node)); addAndStart(ShutdownFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
         addAndStart(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
         var endpoint =

@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
 import dev.belay.decision.VmInput;
@@ -66,7 +68,7 @@ final class GracefulShutdown {
     private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(40);
     private static final Duration VM_STOP_TIMEOUT = Duration.ofSeconds(45);
 
-    private static final Duration DISK_FLUSH_TIMEOUT = Duration.ofSeconds(15);
+    private static final Duration SIGN_OFF_TIMEOUT = Duration.ofSeconds(10); private static final Duration DISK_FLUSH_TIMEOUT = Duration.ofSeconds(15);
 
     /** The limit for the whole shutdown, excluding {@link #extraMigrationTime}. */
     private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(220);
@@ -131,12 +133,12 @@ final class GracefulShutdown {
      * Registers a witness's shutdown task. A witness runs no VMs, but the servers may need its Raft
      * vote until their VMs have stopped.
      */
-    static void registerForWitness(ActorSystem<?> system, VoterShutdownDelay voterShutdownDelay) {
+    static void registerForWitness(ActorSystem<?> system, ClusterModel model, VoterShutdownDelay voterShutdownDelay) {
         runOnMachineShutdown(
                 system,
                 () -> {
                     voterShutdownDelay.announceShutdown();
-                    waitWhileVoteNeeded(voterShutdownDelay, TOTAL_TIMEOUT);
+                    waitWhileVoteNeeded(voterShutdownDelay, limitOnBattery(model, TOTAL_TIMEOUT));
                 });
     }
 
@@ -189,7 +191,11 @@ final class GracefulShutdown {
         }
     }
 
-    private void shutDownServer() {
+    /** Returns whether a server still has to stop VMs or, in a cluster shutdown, to sign off. */
+static boolean needsQuorum(ClusterModel model, ServerName server) {
+return model.mayBeRunningVms(server) || (isClusterShuttingDown(model) && model.server(server).flatMap(ServerState::asLive).isPresent()); }
+
+private void shutDownServer() {
         LOG.warn("system is shutting down; evacuating VMs");
         var start = TimeMark.now();
         Thread.ofVirtual().name("release-disk-jobs").start(this::reportDiskJobsAsFinished);
@@ -201,8 +207,7 @@ final class GracefulShutdown {
         }
         wiring.tellServerActor(self, new ServerNode.Leave());
         boolean allVmsStopped =
-                Await.until(
-                        VM_STOP_TIMEOUT,
+                Await.until(limitOnBattery(model, VM_STOP_TIMEOUT),
                         POLL_MILLIS,
                         () -> serverState() instanceof ServerState.Fenced);
         LOG.info(
@@ -220,7 +225,7 @@ final class GracefulShutdown {
             deleteMarker();
         }
         waitWhileVoteNeeded(
-                voterShutdownDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
+                voterShutdownDelay, limitOnBattery(model, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed())));
     }
 
     /**
@@ -265,7 +270,7 @@ final class GracefulShutdown {
      * servers.
      */
     private void evacuate() {
-        if (!(serverState() instanceof ServerState.Live live)) {
+        if (!(serverState() instanceof ServerState.Live live) || isClusterShuttingDown(model)) {
             return;
         }
         if (live.maintenance().isEmpty()) {
@@ -341,7 +346,12 @@ final class GracefulShutdown {
                 : Optional.of(List.of());
     }
 
-    private ServerState serverState() {
+    private static boolean isClusterShuttingDown(ClusterModel model) { return model.state(Singletons.SHUTDOWN).keepsVmsStopped(); }
+
+/** Shortens a wait once a cluster shutdown has stopped the VMs, because the battery is running out. */
+private static Duration limitOnBattery(ClusterModel model, Duration timeout) { return model.state(Singletons.SHUTDOWN).phase() == ClusterShutdown.Phase.POWERING_OFF ? SIGN_OFF_TIMEOUT : timeout; }
+
+private ServerState serverState() {
         return model.server(self).orElseGet(ServerState.Unknown::new);
     }
 

@@ -489,7 +489,7 @@ links.start();
         var shutdownDelay =
                 new VoterShutdownDelay(
                         settings.nodeDirectory(),
-                        model::mayBeRunningVms,
+                        name -> GracefulShutdown.needsQuorum(model, name),
                         livenessPort,
                         settings.livenessPorts().node());
         serverServices.ifPresentOrElse(
@@ -502,7 +502,7 @@ links.start();
                                 services.hypervisor(),
                                 shutdownDelay,
                                 settings.dataDir()),
-                () -> GracefulShutdown.registerForWitness(system, shutdownDelay));
+                () -> GracefulShutdown.registerForWitness(system, model, shutdownDelay));
         system.getWhenTerminated()
                 .whenComplete((_, _) -> {
                     List.copyOf(tasks).reversed().forEach(PeriodicTask::close);

@@ -1232,6 +1232,43 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /cluster/shutdown:
+    get:
+      tags: [cluster]
+      operationId: showShutdown
+      x-role: admin
+      summary: Get the progress of a cluster shutdown
+      responses:
+        '200': {description: This node's view, content: {application/json: {schema: {$ref: '#/components/schemas/Shutdown'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      tags: [cluster]
+      operationId: shutDownCluster
+      x-role: admin
+      summary: Stop all VMs and power off all nodes. A shutdown in progress is left as it is
+      parameters:
+        - {name: withinSeconds, in: query, description: The time until the machines must be off, schema: {type: integer, format: int64, minimum: 60, maximum: 86400, default: 300}}
+      responses:
+        '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Shutdown'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [cluster]
+      operationId: cancelShutdown
+      x-role: admin
+      summary: Cancel a cluster shutdown and start its VMs again
+      responses:
+        '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Shutdown'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /events:
     get:
       tags: [cluster]
@@ -2641,6 +2678,15 @@ components:
         bootSeconds: {type: integer, format: int32, default: 600, description: How long a booting guest has to pass}
         restart: {type: boolean, default: false}
         maxRestarts: {type: integer, format: int32, default: 3, description: The limit within 24 hours}
+    Shutdown:
+      type: object
+      required: [phase, withinSeconds, vms, remaining, nodes]
+      properties:
+        phase: {type: string, enum: [STOPPING_VMS, POWERING_OFF, STARTING_VMS, NONE]}
+        withinSeconds: {type: integer, format: int64}
+        vms: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: The VMs that start again afterward}
+        remaining: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: The VMs that have not stopped yet}
+        nodes: {type: array, items: {type: string}, description: The nodes that take part}
     Encryption:
       type: object
       required: [wanted, closed, nodes]

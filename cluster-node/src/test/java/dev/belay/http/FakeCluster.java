@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.decision.link.LinkReport;
 import dev.belay.feature.link.LinkFeature;
 import dev.belay.decision.link.LinkSurvey;
@@ -948,7 +949,7 @@ public final class FakeCluster
                                 backupHistory,
                                 new SnapshotRecorder(this, this, backupHistory.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
-                        EncryptionFeature.resources(api), LinkFeature.resources(api, this::surveyLinks),
+                        EncryptionFeature.resources(api), ShutdownFeature.resources(api), LinkFeature.resources(api, this::surveyLinks),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage, imageTransfer),
                         ImportFeature.resources(api, importStagingArea),

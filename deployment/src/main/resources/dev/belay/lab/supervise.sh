@@ -22,6 +22,18 @@ PATH=$folder:$PATH
 
 say() { echo "$(date +%T.%3N) supervisor: $*" >>"$folder/node.log"; }
 
+# Completes the node's own `systemctl poweroff`.
+power_off() {
+  local namespace pid
+  say "powering off"
+  namespace=$(ip netns identify $$)
+  for pid in $(ip netns pids "${namespace:?}"); do [ "$pid" = $$ ] || kill -KILL "$pid" 2>/dev/null; done
+  sync --file-system "$folder/../disks/${folder##*/}" 2>/dev/null
+  ip -n "$namespace" link set group default down
+  : >"$folder/off"
+  exit
+}
+
 # A wall clock of the node's own (`lab clock`).
 if [ -e "$folder/clock" ]; then
   set -- env LD_PRELOAD="$folder/clock.so" BELAY_LAB_CLOCK="$folder/clock" "$@"
@@ -39,6 +51,7 @@ while true; do
   echo "$starts" >"$folder/starts.new" && mv "$folder/starts.new" "$folder/starts"
   wait "$jvm"
   code=$?
+  [ ! -e "$folder/stopping" ] || power_off
   # A voter that forgot what it acknowledged: an operator has to do something first.
   [ "$code" != 4 ] || { say "node process $jvm exited with code 4; not restarting"; exit; }
   say "node process $jvm exited with code $code; restarting"

@@ -14,7 +14,9 @@ public final class Durations {
     private Durations() {}
 
     /** Parses the value of {@code --for}. */
-    public static Duration parse(CommandSpec spec, String text) {
+    public static Duration parse(CommandSpec spec, String text) { return parse(spec, "--for", text); }
+
+public static Duration parse(CommandSpec spec, String option, String text) {
         try {
             return ConfigFactory.empty()
                     .withValue("for", ConfigValueFactory.fromAnyRef(text))
@@ -22,7 +24,7 @@ public final class Durations {
         } catch (ConfigException e) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "--for must be a duration such as 90s, 30m or 2h, not '%s'".formatted(text));
+                    "%s must be a duration such as 90s, 30m or 2h, not '%s'".formatted(option, text));
         }
     }
 

@@ -119,7 +119,9 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
                 .isPresent();
     }
 
-    private static Optional<Console> terminal() {
+    public static boolean hasTerminal() { return terminal().isPresent(); }
+
+private static Optional<Console> terminal() {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }
 }
