@@ -66,7 +66,7 @@ class LayeringTest {
     void decisionPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.decision",
-                "alert drill link shutdown",
+                "alert capacity drill link shutdown",
                 "status",
                 "backup image membership upgrade",
                 "vm",

@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.link.ClusterLinks;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -57,7 +58,7 @@ class WireNamesTest {
                     ServerInput.Request.class,
                     ClusterInput.class,
                     AccessInput.class,
-                    RevokedSessions.RevokeSession.class, ClusterShutdown.Input.class, ClusterLinks.Input.class,
+                    RevokedSessions.RevokeSession.class, CapacityPolicy.Input.class, ClusterShutdown.Input.class, ClusterLinks.Input.class,
                     BackupPlanInput.class,
                     DrillPlanInput.class,
                     EncryptionInput.class,

@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.Singleton;
@@ -120,6 +121,8 @@ public final class Singletons {
 
 public static final Singleton<ClusterShutdown.Input, ClusterShutdown.Event, ClusterShutdown> SHUTDOWN = new Singleton<>(SHARED_REGION, "shutdown", ClusterShutdown.Event.class, ClusterShutdown.NONE, ClusterShutdown::decide, ClusterShutdown::apply);
 
+public static final Singleton<CapacityPolicy.Input, CapacityPolicy.Event, CapacityPolicy> CAPACITY_POLICY = new Singleton<>(SHARED_REGION, "capacity", CapacityPolicy.Event.class, CapacityPolicy.OFF, CapacityPolicy::decide, CapacityPolicy::apply);
+
 public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
@@ -129,7 +132,7 @@ public static final List<Singleton<?, ?, ?>> ALL =
                     DRILL_PLAN,
                     BACKUP_PLANS,
                     BACKUP_LOCKS,
-                    REVOKED_SESSIONS, LINKS, SHUTDOWN);
+                    REVOKED_SESSIONS, LINKS, SHUTDOWN, CAPACITY_POLICY);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

@@ -45,6 +45,7 @@ paths:
         - {name: of, in: query, description: Reuse the mirrored disks of the deleted VM with this name, schema: {$ref: '#/components/schemas/VmName'}}
         - {name: ifMissing, in: query, description: Succeed without changes if an identical VM already exists, schema: {type: boolean, default: false}}
         - {name: dryRun, in: query, description: 'Only validate the specification and check that a server can run it, ignoring name conflicts', schema: {type: boolean, default: false}}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       requestBody:
         required: true
         content:
@@ -67,6 +68,8 @@ paths:
       operationId: changeNamedVm
       x-role: operator
       summary: Update the VM named in the specification. Guest-visible changes require a stopped VM
+      parameters:
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       requestBody:
         required: true
         content:
@@ -102,6 +105,8 @@ paths:
       operationId: changeVm
       x-role: operator
       summary: Replace a VM's specification. Guest-visible changes require a stopped VM
+      parameters:
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       requestBody:
         required: true
         content:
@@ -123,6 +128,8 @@ paths:
       operationId: adjustVm
       x-role: operator
       summary: Update individual settings of a VM
+      parameters:
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       requestBody:
         required: true
         content:
@@ -164,6 +171,7 @@ paths:
       parameters:
         - {name: bootFrom, in: query, description: Boot once from the ISO in this CD drive. The VM must be stopped, schema: {type: string}}
         - {name: fromOutdatedCopy, in: query, description: 'Start from the outdated disk copy on this server, and lose the later writes. The other copies are set aside. See listOutdatedCopies', schema: {type: string}}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -215,6 +223,7 @@ paths:
       summary: 'Change a VM''s protection level, even while it is running'
       parameters:
         - {name: level, in: query, description: The new protection level, required: true, schema: {type: string, enum: [restart, component, system]}}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -266,6 +275,7 @@ paths:
       description: 'The guest keeps running. The request returns immediately, and the migration is over when movingTo is null again. It waits for a running backup, snapshot or verification.'
       parameters:
         - {name: to, in: query, description: The target server, required: true, schema: {type: string}}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1264,6 +1274,41 @@ paths:
       summary: Cancel a cluster shutdown and start its VMs again
       responses:
         '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Shutdown'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /cluster/capacity:
+    get:
+      tags: [cluster]
+      operationId: showCapacity
+      x-role: viewer
+      summary: Get the failover capacity policy and the VMs that lack memory to fail over
+      responses:
+        '200': {description: This node's view, content: {application/json: {schema: {$ref: '#/components/schemas/Capacity'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      tags: [cluster]
+      operationId: enforceCapacity
+      x-role: admin
+      summary: Refuse starts and changes after which a VM could not fail over
+      responses:
+        '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Capacity'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [cluster]
+      operationId: stopEnforcingCapacity
+      x-role: admin
+      summary: Turn the failover capacity policy off
+      responses:
+        '200': {description: Committed, content: {application/json: {schema: {$ref: '#/components/schemas/Capacity'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -2687,6 +2732,20 @@ components:
         vms: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: The VMs that start again afterward}
         remaining: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: The VMs that have not stopped yet}
         nodes: {type: array, items: {type: string}, description: The nodes that take part}
+    Capacity:
+      type: object
+      required: [enforced, shortfalls]
+      properties:
+        enforced: {type: boolean}
+        shortfalls: {type: array, items: {$ref: '#/components/schemas/Shortfall'}}
+    Shortfall:
+      type: object
+      required: [vm, failedServer, missingMiB, explanation]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        failedServer: {type: string, nullable: true, description: Null if the VM cannot even start now}
+        missingMiB: {type: integer, format: int32}
+        explanation: {type: string}
     Encryption:
       type: object
       required: [wanted, closed, nodes]

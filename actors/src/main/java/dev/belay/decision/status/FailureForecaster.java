@@ -52,9 +52,7 @@ import java.util.Optional;
  * is paused, or stays down.
  */
 public final class FailureForecaster {
-    private static final Comparator<Present> PLACEMENT_ORDER =
-            Comparator.comparingInt((Present vm) -> -vm.spec().priority())
-                    .thenComparing(vm -> vm.name().value());
+    
 
     private final ObservedNode failedNode;
     private final ObservedCluster cluster;
@@ -63,14 +61,13 @@ public final class FailureForecaster {
     private final Optional<Long> longestRestartMs;
     private final Optional<Long> longestTakeoverMs;
 
-    /** The cluster after the failure. Its free memory shrinks as VMs are placed. */
-    private ClusterView simulatedView;
+    private final VmSimulation simulation;
 
     private FailureForecaster(ObservedNode failedNode, ObservedCluster cluster, Instant now) {
         this.failedNode = failedNode;
         this.cluster = cluster;
         this.now = now;
-        simulatedView = cluster.view();
+        simulation = new VmSimulation(viewAfterFailure(simulateServerFailure()), now);
         longestRestartMs = longestFailoverMs(cluster, false);
         longestTakeoverMs = longestFailoverMs(cluster, true);
     }
@@ -131,10 +128,9 @@ public final class FailureForecaster {
     }
 
     private List<VmForecast> forecastAffectedVms() {
-        simulateServerFailure();
         return cluster.vms().stream()
                 .filter(vmState -> vmState.vm().shouldRun() && isAffected(vmState))
-                .sorted(PLACEMENT_ORDER)
+                .sorted(VmSimulation.PLACEMENT_ORDER)
                 .map(this::forecastVm)
                 .toList();
     }
@@ -149,7 +145,7 @@ public final class FailureForecaster {
     }
 
     /** Runs the server's state machine through a failure, and collects its notifications to VMs. */
-    private void simulateServerFailure() {
+    private ServerState simulateServerFailure() {
         var state = failedNode.state();
         var incarnation =
                 state instanceof ServerState.Registered registered
@@ -178,7 +174,7 @@ public final class FailureForecaster {
                 }
             }
         }
-        simulatedView = viewAfterFailure(state);
+        return state;
     }
 
     private ServerInput.Lost serverLostInput(Incarnation incarnation) {
@@ -244,22 +240,22 @@ public final class FailureForecaster {
             var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
             if (isServerResponding(survivor)) {
                 next =
-                        applyInput(
+                        simulation.applyInput(
                                 next,
                                 new VmInput.PeerLost(survivor, failedMember, "its server is down"));
             }
         }
         for (var input : notificationsByVm.getOrDefault(name, List.of())) {
-            next = applyInput(next, input);
+            next = simulation.applyInput(next, input);
         }
         boolean waitsForDependencies =
                 next instanceof VmState.Waiting
-                        && !StartOrder.pendingDependencies(vmState.spec(), simulatedView).isEmpty();
+                        && !StartOrder.pendingDependencies(vmState.spec(), simulation.view()).isEmpty();
         if (waitsForDependencies) {
-            next = applyInput(next, new VmInput.PriorityWaitElapsed(vmState.vm().epoch()));
+            next = simulation.applyInput(next, new VmInput.PriorityWaitElapsed(vmState.vm().epoch()));
         }
         boolean restarts = next instanceof Placing;
-        next = simulateServerReplies(next);
+        next = simulation.simulateServerReplies(next);
         var finalServer =
                 ReplicaIds.current(next)
                         .map(ReplicaId::server)
@@ -285,7 +281,7 @@ public final class FailureForecaster {
                                         + (waitsForDependencies
                                                 ? StartOrder.BOOT_TIME.toMillis()
                                                 : 0)),
-                VmExplanation.of(next, simulatedView)
+                VmExplanation.of(next, simulation.view())
                         + placementNotes(
                                 vmState.spec(), finalServer, restarts && waitsForDependencies));
     }
@@ -295,65 +291,10 @@ public final class FailureForecaster {
         return (waitsForDependencies ? " It first waits for the VMs that start before it." : "")
                 + (finalServer
                                 .filter(server ->
-                                        simulatedView.antiAffinityConflicts(spec, server) > 0)
+                                        simulation.view().antiAffinityConflicts(spec, server) > 0)
                                 .isPresent()
                         ? " Until you run belay spread, it shares that server with a VM that it should stay apart from."
                         : "");
-    }
-
-    /**
-     * Returns the VM's state after the servers have completed all pending commands. A pair "goes
-     * solo" when one member, the winner, continues without the other.
-     */
-    private VmState simulateServerReplies(VmState state) {
-        var next = state;
-        if (next instanceof Placing placing) {
-            var target = simulatedView.server(placing.candidate()).orElseThrow();
-            next =
-                    applyInput(
-                            next,
-                            new VmInput.Reserved(
-                                    target.name(),
-                                    target.incarnation(),
-                                    placing.vm().epoch().next()));
-            simulatedView =
-                    simulatedView
-                            .withServer(
-                                    target.withFreeMemory(
-                                            target.freeMiB() - placing.spec().memoryMiB()))
-                            .withVmBootingOn(placing.name(), target.name());
-        }
-        if (next instanceof Starting starting) {
-            next =
-                    applyInput(
-                            next, new VmInput.ReplicaStarted(starting.replicaId(), "", List.of()));
-        }
-        if (next instanceof GoingSolo goingSolo) {
-            simulatedView =
-                    simulatedView.withVmMigratedTo(
-                            goingSolo.winner().vm(), goingSolo.winner().server());
-            next =
-                    applyInput(
-                            next,
-                            new VmInput.SoloStarted(
-                                    goingSolo.winner(), goingSolo.loser(), List.of()));
-        }
-        // Skip the delay before the VM looks for a new secondary.
-        return next instanceof Running running && running.vm().needsSecondServer()
-                ? applyInput(next, new VmInput.BackOffElapsed(running.vm().epoch()))
-                : next;
-    }
-
-    private VmState applyInput(VmState state, VmInput input) {
-        var next = state;
-        if (VmStateMachine.decide(
-                        state, new VmDecisionContext(now, "what if", simulatedView), input)
-                instanceof Accepted<VmEvent, ?>(var events, var _)) {
-            for (var event : events) {
-                next = VmEventHandler.apply(next, event);
-            }
-        }
-        return next;
     }
 
     private Optional<Long> expectedRecoveryMs(Outcome outcome) {

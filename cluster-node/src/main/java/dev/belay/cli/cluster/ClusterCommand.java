@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "cluster",
-        subcommands = {LinkCommand.class, ShutdownCommand.class},
+        subcommands = {LinkCommand.class, CapacityCommand.class, ShutdownCommand.class},
 description = "Manage links, encryption, addresses and failover capacity; shut down or recover the cluster.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION_PATH = "/cluster/encryption";

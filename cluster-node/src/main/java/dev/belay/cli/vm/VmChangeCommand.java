@@ -1,5 +1,6 @@
 package dev.belay.cli.vm;
 
+import picocli.CommandLine.Mixin;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
@@ -101,6 +102,8 @@ final class VmChangeCommand extends VmSubcommand {
                     "For an adopted VM: apply the libvirt definition that was edited on this server")
     private boolean fromLibvirt;
 
+@Mixin private CapacityOverride override = new CapacityOverride();
+
     @Override
     public Integer call() {
         var fields = changedFields();
@@ -127,7 +130,7 @@ final class VmChangeCommand extends VmSubcommand {
         return run(session -> {
             var content =
                     specFile.isPresent() ? SpecFile.read(specFile.get()) : Content.json(fields);
-            var path = name.map(ApiPaths::vm).orElse("/vms");
+            var path = override.addTo(name.map(ApiPaths::vm).orElse("/vms"));
             var response =
                     session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
             VmOutput.printWarnings(session, response.body());

@@ -153,7 +153,7 @@ public final class VmCommand extends ApiCommand {
                             names = "--if-missing",
                             description =
                                     "Succeed without changes if the VM already exists with this specification")
-                    boolean ifMissing,
+                    boolean ifMissing, @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var query =
@@ -166,7 +166,7 @@ public final class VmCommand extends ApiCommand {
                     session.client()
                             .send(
                                     "POST",
-                                    "/vms" + query,
+                                    override.addTo("/vms" + query),
                                     flags.isAnySet()
                                             ? flags.toSpecification(source.asVmName())
                                             : SpecFile.read(source.file));
@@ -250,7 +250,7 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "<drive>",
                             description = "Boot once from the ISO in this CD drive")
                     Optional<String> bootDrive,
-            @Mixin OutdatedCopyOptions outdatedCopy,
+            @Mixin OutdatedCopyOptions outdatedCopy, @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         var bootQuery = bootDrive.map(name -> "?bootFrom=" + ApiPaths.encode(name)).orElse("");
         return connection.run(session -> {
@@ -261,7 +261,7 @@ public final class VmCommand extends ApiCommand {
                         var query =
                                 usesOutdatedCopy ? outdatedCopy.confirm(session, name) : bootQuery;
                         return session.client()
-                                .sendWithoutBody("POST", ApiPaths.vm(name) + "/start" + query);
+                                .sendWithoutBody("POST", override.addTo(ApiPaths.vm(name) + "/start" + query));
                     },
                     (name, response) ->
                             VmOutput.printStatus(
@@ -325,11 +325,11 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "<level>",
                             converter = Level.Converter.class,
                             description = "restart, component or system")
-                    Level level,
+                    Level level, @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var path =
-                    ApiPaths.vm(name) + "/protect?level=" + level.name().toLowerCase(Locale.ROOT);
+                    override.addTo(ApiPaths.vm(name) + "/protect?level=" + level.name().toLowerCase(Locale.ROOT));
             var response = session.client().sendWithoutBody("POST", path);
             VmOutput.printStatus(
                     session, waitOptions.awaitState(level.targetStates, session, name, response));
@@ -363,14 +363,14 @@ public final class VmCommand extends ApiCommand {
             })
     int move(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
-            @Parameters(paramLabel = "<server>", description = "Target server") String server,
+            @Parameters(paramLabel = "<server>", description = "Target server") String server, @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var initialResponse =
                     session.client()
                             .sendWithoutBody(
                                     "POST",
-                                    ApiPaths.vm(name) + "/move?to=" + ApiPaths.encode(server));
+                                    override.addTo(ApiPaths.vm(name) + "/move?to=" + ApiPaths.encode(server)));
             Predicate<Response> isFinished =
                     status ->
                             status.body().path("movingTo").isNull()

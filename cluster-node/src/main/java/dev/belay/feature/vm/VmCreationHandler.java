@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import java.util.function.Consumer;
 import dev.belay.spec.HealthCheckSection;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
@@ -58,7 +59,7 @@ record VmCreationHandler(
         ReplyAwaiter replyAwaiter,
         PlacementValidator placementValidator,
         int maxVms,
-        RequestSender sender,
+        RequestSender sender, Consumer<List<VmSpec>> startCheck,
         Caller caller) {
     private static final int SCREEN_MIN_CLUSTER_VERSION = 2;
 
@@ -89,7 +90,7 @@ record VmCreationHandler(
                         "ifMissing",
                         "dryRun",
                         DiskReuse.DISKS_PARAMETER,
-                        DiskReuse.SOURCE_VM_PARAMETER);
+                        DiskReuse.SOURCE_VM_PARAMETER, Admission.OVERRIDE_PARAMETER);
         var diskReuse = DiskReuse.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
@@ -103,7 +104,7 @@ record VmCreationHandler(
         body.specs()
                 .forEach(spec -> caller.requirePermitted(spec, Optional.empty(), accessibleVms));
         diskReuse.sourceVm().ifPresent(caller::requireAccess);
-        enforceVmLimit(body.specs());
+        enforceVmLimit(body.specs()); if (start) { startCheck.accept(body.specs()); }
         if (query.flag("dryRun", false)) {
             if (reader.nodes().stream()
                     .noneMatch(node -> node.role().equals("server") && node.reachable())) {

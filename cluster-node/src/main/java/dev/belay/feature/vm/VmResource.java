@@ -57,12 +57,15 @@ public final class VmResource {
     private final ClusterReader reader;
     private final EntityRequests entities;
     private final VmQueries queries;
-    private final Caller caller;
+    private final Caller caller; private final Optional<Admission> admission;
     private final ReplyAwaiter replyAwaiter;
     private final VmCreationHandler creationHandler;
     private final VmChangeHandler changeHandler;
 
-    VmResource(ApiContext api, Caller caller) {
+    /** For imports, restores and adoption, which start no additional VM and must not be refused halfway. */
+VmResource(ApiContext api, Caller caller) { this(api, caller, Optional.empty()); }
+
+private VmResource(ApiContext api, Caller caller, Optional<Admission> admission) { this.admission = admission;
         this.reader = api.reader();
         this.entities = api.entities();
         this.queries = new VmQueries(api.reader(), api.servers());
@@ -76,8 +79,7 @@ public final class VmResource {
                         replyAwaiter,
                         new PlacementValidator(reader),
                         api.limits().maxVms(),
-                        this::submit,
-                        caller);
+                        this::admitAndSubmit, specs -> admission.ifPresent(rules -> rules.requireRoomToStart(specs)), caller);
         this.changeHandler = new VmChangeHandler(creationHandler);
     }
 
@@ -90,7 +92,7 @@ public final class VmResource {
      */
     static void register(ApiContext api, RouteTable routes) {
         Function<HttpRequest, VmResource> resourceFor =
-                request -> new VmResource(api, Caller.of(request));
+                request -> new VmResource(api, Caller.of(request), Optional.of(Admission.of(api, request)));
         routes.on("listVms", request -> resourceFor.apply(request).list(request));
         routes.on(
                 "createVm", request -> resourceFor.apply(request).creationHandler.create(request));
@@ -226,19 +228,19 @@ public final class VmResource {
     }
 
     private HttpResponse replaceSpecOfVmNamedInBody(HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
+        QueryParameters.parseAndValidate(request, Admission.OVERRIDE_PARAMETER);
         var change = VmChangeHandler.parseRequest(request);
         return updateSpec(change.spec().name(), change::applyTo);
     }
 
     private HttpResponse replaceSpec(String name, HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
+        QueryParameters.parseAndValidate(request, Admission.OVERRIDE_PARAMETER);
         var vm = parseName(name);
         return updateSpec(vm, VmChangeHandler.parseRequest(vm, request)::applyTo);
     }
 
     private HttpResponse patchSpec(String name, HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
+        QueryParameters.parseAndValidate(request, Admission.OVERRIDE_PARAMETER);
         return updateSpec(
                 parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
@@ -284,7 +286,7 @@ public final class VmResource {
     }
 
     private HttpResponse start(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "bootFrom", "fromOutdatedCopy");
+        var query = QueryParameters.parseAndValidate(request, "bootFrom", "fromOutdatedCopy", Admission.OVERRIDE_PARAMETER);
         var driveName = query.text("bootFrom").map(QueryParameters::toDisplayText);
         var copyServer = query.text("fromOutdatedCopy");
         if (driveName.isPresent() && copyServer.isPresent()) {
@@ -364,7 +366,7 @@ public final class VmResource {
         return submitAndRespond(
                 name,
                 new VmInput.SetProtectionLevel(
-                        QueryParameters.parseAndValidate(request, "level")
+                        QueryParameters.parseAndValidate(request, "level", Admission.OVERRIDE_PARAMETER)
                                 .requiredChoice("level", EnumChoice.LEVEL)));
     }
 
@@ -374,7 +376,7 @@ public final class VmResource {
     }
 
     private HttpResponse migrate(String name, HttpRequest request) {
-        var to = QueryParameters.parseAndValidate(request, "to").text("to");
+        var to = QueryParameters.parseAndValidate(request, "to", Admission.OVERRIDE_PARAMETER).text("to");
         return submitAndRespond(
                 name,
                 new VmInput.Migrate(
@@ -420,11 +422,13 @@ public final class VmResource {
                                 "Powering off the VM aborts %s."
                                         .formatted(DiskJobConflicts.describeJobs(candidate)))
                         .toList();
-        var state = submit(vm, command);
+        var state = admitAndSubmit(vm, command);
         return Responses.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
     }
 
-    private VmState submit(VmName vm, VmInput.Request request) {
+    private VmState admitAndSubmit(VmName vm, VmInput.Request request) { return admission.isPresent() ? admission.get().admitAndSend(vm, request, this::submit) : submit(vm, request); }
+
+private VmState submit(VmName vm, VmInput.Request request) {
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(
                         "%s for vm %s".formatted(WireNames.of(request.getClass()), vm),

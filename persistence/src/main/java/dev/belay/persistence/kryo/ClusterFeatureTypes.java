@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.decision.link.ClusterLinks;
@@ -10,7 +11,8 @@ final class ClusterFeatureTypes {
  private ClusterFeatureTypes() {}
 
  static void register(KryoTypes.Registry registry) {
-  registerLinks(registry); registerShutdown(registry); registry.nested(950, HealthCheck.class, since(4)); registry.nested(951, HealthCheck.Type.class, since(4));
+  registerLinks(registry); registerShutdown(registry); registry.persisted(970, "cluster.state.CapacityPolicy/1", CapacityPolicy.class, since(4));
+registry.persisted(971, "cluster.CapacityPolicySet/1", CapacityPolicy.CapacityPolicySet.class, since(4)); registry.nested(972, CapacityPolicy.SetCapacityPolicy.class, since(4)); registry.nested(950, HealthCheck.class, since(4)); registry.nested(951, HealthCheck.Type.class, since(4));
  }
 
  private static void registerLinks(KryoTypes.Registry registry) {

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.link.ClusterLinks;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -883,6 +884,6 @@ samples.put("cluster.state.Links/1", new ClusterLinks(List.of(link)));
 samples.put("cluster.LinkSaved/1", new ClusterLinks.LinkSaved(TIMESTAMP, link));
 samples.put("cluster.LinkRemoved/1", new ClusterLinks.LinkRemoved(TIMESTAMP, link.subnet()));
 var within = Duration.ofMinutes(5); var vms = List.of(new VmName("web")); var phase = ClusterShutdown.Phase.POWERING_OFF; var node = new ClusterShutdown.Participant(ALPHA, "boot", true);
-samples.put("cluster.state.Shutdown/1", new ClusterShutdown(phase, TIMESTAMP, within, vms, List.of(node)));samples.put("cluster.ShutdownBegan/1", new ClusterShutdown.ShutdownBegan(TIMESTAMP, within));samples.put("cluster.ShutdownVmsRecorded/1", new ClusterShutdown.ShutdownVmsRecorded(TIMESTAMP, vms));samples.put("cluster.ShutdownNodeReported/1", new ClusterShutdown.ShutdownNodeReported(TIMESTAMP, node));samples.put("cluster.ShutdownAdvanced/1", new ClusterShutdown.ShutdownAdvanced(TIMESTAMP, phase));
+samples.put("cluster.state.Shutdown/1", new ClusterShutdown(phase, TIMESTAMP, within, vms, List.of(node)));samples.put("cluster.ShutdownBegan/1", new ClusterShutdown.ShutdownBegan(TIMESTAMP, within));samples.put("cluster.ShutdownVmsRecorded/1", new ClusterShutdown.ShutdownVmsRecorded(TIMESTAMP, vms));samples.put("cluster.ShutdownNodeReported/1", new ClusterShutdown.ShutdownNodeReported(TIMESTAMP, node));samples.put("cluster.ShutdownAdvanced/1", new ClusterShutdown.ShutdownAdvanced(TIMESTAMP, phase)); samples.put("cluster.state.CapacityPolicy/1", new CapacityPolicy(true)); samples.put("cluster.CapacityPolicySet/1", new CapacityPolicy.CapacityPolicySet(TIMESTAMP, true));
 return samples; }
 }

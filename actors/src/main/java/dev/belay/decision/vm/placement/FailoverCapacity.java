@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.placement;
 
+import java.util.OptionalInt;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.ClusterView.Shortage;
@@ -78,7 +80,7 @@ public final class FailoverCapacity {
                         new Shortage(
                                 placedVms.subList(0, Math.min(MAX_LISTED_VMS, placedVms.size())),
                                 Math.max(0, placedVms.size() - MAX_LISTED_VMS),
-                                missingMiB(state, viewAfterPlacements, excludedServers)));
+                                missingMiB(state.vm(), viewAfterPlacements, excludedServers).orElse(state.spec().memoryMiB())));
             }
         }
         return shortages;
@@ -96,19 +98,14 @@ public final class FailoverCapacity {
                         .toList());
     }
 
-    private static int missingMiB(
-            Present state,
-            ClusterView viewAfterPlacements,
-            List<PlacementRefusal> excludedServers) {
-        int neededMiB = state.spec().memoryMiB();
-        return viewAfterPlacements.servers().stream()
+    /** Returns the least memory that a server lacks to start the VM, or empty if more memory would not help. */
+public static OptionalInt missingMiB(Vm vm, ClusterView viewAfterPlacements, List<PlacementRefusal> excludedServers) { int neededMiB = vm.spec().memoryMiB();return viewAfterPlacements.servers().stream()
                 .filter(server ->
                         ServerEligibility.canStartIgnoringQuarantine(
-                                state.vm(), server.withFreeMemory(neededMiB), excludedServers))
+                                vm, server.withFreeMemory(neededMiB), excludedServers))
                 .mapToInt(ServerView::freeMiB)
                 .map(freeMiB -> neededMiB - freeMiB)
-                .min()
-                .orElse(neededMiB);
+                .min();
     }
 
     private static VmName vmName(Present state) {
