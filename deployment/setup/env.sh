@@ -9,6 +9,7 @@
 #   need_programs  BELAY_GUEST_PROGRAMS
 #   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
+#   need_nut     BELAY_NUT
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
 #   need_xen     BELAY_XEN
 #   need_release BELAY_RELEASE
@@ -56,6 +57,11 @@ need_tunnel() {
     BELAY_WIREGUARD_GO=$("$belay_deployment/setup/wireguard.sh") || exit
   fi
   export BELAY_WIREGUARD_GO
+}
+
+need_nut() {
+  BELAY_NUT=${BELAY_NUT:-$("$belay_deployment/setup/nut.sh")} || exit
+  export BELAY_NUT
 }
 
 need_browser() { need_packages chromium chromedriver:chromium-driver; }

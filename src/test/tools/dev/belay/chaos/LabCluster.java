@@ -1,5 +1,6 @@
 package dev.belay.chaos;
 
+import dev.belay.lab.LinkFault;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
@@ -89,7 +90,7 @@ final class LabCluster implements TargetCluster {
             boolean withDebianVm,
             boolean withLibvirt,
             ClusterChange change,
-            Optional<Duration> lease) {
+            Optional<Duration> lease, int linkCount) {
         private String settings() {
             return BASE_SETTINGS
                     + (change == ClusterChange.JOIN ? FIVE_VOTERS_SETTING : "")
@@ -99,7 +100,7 @@ final class LabCluster implements TargetCluster {
         }
     }
 
-    private final Lab lab;
+    private final Lab lab; private final SingleLinkFaults linkFaults;
 
     /**
      * The previous release and this build, installed side by side. Present only when testing
@@ -110,7 +111,7 @@ final class LabCluster implements TargetCluster {
     private final List<Guest> guests;
 
     private LabCluster(Lab lab, Optional<Installations> installations, List<Guest> guests) {
-        this.lab = lab;
+        this.lab = lab; this.linkFaults = new SingleLinkFaults(lab);
         this.installations = installations;
         this.guests = List.copyOf(guests);
     }
@@ -122,7 +123,7 @@ final class LabCluster implements TargetCluster {
                 LabOptions.of(LAB_NAME, layout.serverCount(), 1)
                         .withStartupTimeout(TIMEOUT)
                         .withSettings(layout.settings())
-                        .withFakeClock(true)
+                        .withFakeClock(true).withLinks(layout.linkCount())
                         .withJoining(change == ClusterChange.JOIN)
                         .withProgress(progress)
                         .boundToThisProcess();
@@ -228,7 +229,7 @@ final class LabCluster implements TargetCluster {
             faults.removeAll(
                     Set.of(FaultKind.NODE_HUNG, FaultKind.SWITCH_OUTAGE, FaultKind.DISK_SLOW));
         }
-        if (!lab.supportsJoining()) {
+        if (!lab.hasSecondLink()) { faults.removeIf(kind -> kind.label().startsWith("link-")); } if (!lab.supportsJoining()) {
             faults.removeAll(Set.of(FaultKind.ADD_SERVER, FaultKind.REMOVE_SERVER));
         }
         return faults;
@@ -330,7 +331,7 @@ final class LabCluster implements TargetCluster {
             }
             case PACKET_LOSS -> failComponent(node, ComponentFault.LINK_LOSSY);
             case CONGESTION -> failComponent(node, ComponentFault.LINK_CONGESTED);
-            case SWITCH_OUTAGE -> {
+            case LINK_SILENT -> linkFaults.inject(node, LinkFault.SILENT, Direction.BOTH);case LINK_LOSSY -> linkFaults.inject(node, LinkFault.LOSSY, Direction.BOTH);case LINK_LARGE -> linkFaults.inject(node, LinkFault.LARGE, Direction.BOTH);case LINK_CARRIER -> linkFaults.inject(node, LinkFault.CARRIER, Direction.BOTH);case LINK_ONE_WAY -> linkFaults.inject(node, LinkFault.SILENT, Direction.IN); case SWITCH_OUTAGE -> {
                 lab.powerOffSwitch();
                 yield lab::powerOnSwitch;
             }

@@ -30,7 +30,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
                     "maintained",
                     "update",
                     "remove",
-                    "cut-between",
+                    "cut-between", "link-silent", "link-one-way", "link-lossy", "link-large", "link-carrier",
                     "wire-slow",
                     "wire-loses");
 

@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
         name = "demo",
         description = {
             "Demonstrate failover with real VMs in a temporary cluster on this machine.",
-            "Shows a VM restarting after a power cut, and a lockstep VM surviving one.",
+            "Shows a VM restarting after a power cut, and a lockstep VM surviving one and a pulled cable.",
             "Takes about two minutes and cleans up afterward. Requires root."
         })
 public final class Demo implements Callable<Integer> {
@@ -84,7 +84,7 @@ public final class Demo implements Callable<Integer> {
         try {
             var options =
                     LabOptions.of(labName, 2, 1)
-                            .withSettings(settings)
+                            .withSettings(settings).withLinks(2)
                             .withKeepFailedLab(keepLab)
                             .withProgress(this::print);
             runScenarios(Lab.up(keepLab ? options : options.boundToThisProcess()));
@@ -210,7 +210,7 @@ public final class Demo implements Callable<Integer> {
         }
         lab.awaitReady(GUEST_TIMEOUT);
         lab.delete("/api/v1/vms/" + VM + "?force=true");
-        new LockstepDemo(lab, this::print).run();
+        var twin = new LockstepDemo(lab, this::print).run(); new CableDemo(lab, this::print).run(twin);
         if (lab.hasDedicatedDisks()) {
             new DiskFailureDemo(lab, this::print).run();
         }

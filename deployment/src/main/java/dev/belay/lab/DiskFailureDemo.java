@@ -15,7 +15,7 @@ record DiskFailureDemo(Lab lab, Consumer<String> output) {
     void run() {
         output.accept("");
         output.accept(
-                "Part 3: disk failure. Creating VM '" + VM + "' at protection level 'component'.");
+                "Part 4: disk failure. Creating VM '" + VM + "' at protection level 'component'.");
         var guest =
                 lab.createVm(
                         TestVm.of(VM)

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import java.util.function.BiConsumer;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toMap;
 
@@ -61,10 +62,10 @@ final class LabNetwork {
 
     private final LabState lab;
     private final String switchNamespace;
-    private final String bridge;
+    private final String bridge; private final LabLinks links;
 
     LabNetwork(LabState lab) {
-        this.lab = lab;
+        this.lab = lab; this.links = new LabLinks(lab);
         this.switchNamespace = LabPlan.switchNamespace(lab.name());
         this.bridge = LabPlan.clientBridge(lab.number());
     }
@@ -108,7 +109,7 @@ final class LabNetwork {
                 switchNamespace,
                 "-batch",
                 "-");
-        runNft(SWITCH_RULES);
+        runNft(SWITCH_RULES); if (lab.hasSecondLink()) { links.createSecondSwitch(); }
     }
 
     /** Creates a node's namespace and its two links. */
@@ -116,7 +117,7 @@ final class LabNetwork {
         var namespace = LabPlan.namespace(lab.name(), node.name());
         var uplink = uplinkName(node);
         Shell.run("ip", "netns", "add", namespace);
-        disableIpv6(namespace);
+        disableIpv6(namespace); if (lab.hasSecondLink()) { links.attachToSecondSwitch(node, isSwitchOn()); }
         Shell.runWithInput(
                 """
                 link add name %1$s type veth peer name up0 netns %2$s
@@ -178,12 +179,10 @@ final class LabNetwork {
                         "bash",
                         "-c",
                         "LC_ALL=C; echo $EPOCHREALTIME\n"
-                                + "ip -n \"$0\" link set dev \"$1\" down & cluster=$!\n"
+                                + "printf 'link set dev %s down\\n' $1 | ip -n \"$0\" -batch - & cluster=$!\n"
                                 + "ip link set dev \"$2\" down || exit 1\n"
                                 + "wait $cluster",
-                        switchNamespace,
-                        LabPlan.switchPortName(node.name()),
-                        uplinkName(node));
+                        switchNamespace, links.ports(node).collect(joining(" ")), uplinkName(node));
         return Instant.EPOCH.plus(
                 Long.parseLong(epochTime.strip().replace(".", "")), ChronoUnit.MICROS);
     }
@@ -194,14 +193,7 @@ final class LabNetwork {
      */
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
-        Shell.tryRun(
-                "",
-                "ip",
-                "-n",
-                switchNamespace,
-                "link",
-                "del",
-                LabPlan.switchPortName(node.name()));
+        links.ports(node).forEach(port -> Shell.tryRun("", "ip", "-n", switchNamespace, "link", "del", port));
         Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
@@ -320,24 +312,25 @@ final class LabNetwork {
         Shell.run("ip", "-n", switchNamespace, "link", "set", "dev", "cluster", state);
         var commands =
                 lab.nodes().stream()
-                        .map(node -> LabPlan.switchPortName(node.name()))
+                        .flatMap(links::ports)
                         .map(port -> "link set dev %s %s\n".formatted(port, state))
                         .collect(joining());
         // Ignore failures: a node that is off has no port.
         Shell.tryRun(commands, "ip", "-n", switchNamespace, "-force", "-batch", "-");
     }
 
-    private boolean isSwitchOn() {
+    boolean isSwitchOn() {
         var result = Shell.tryRun("", "ip", "-n", switchNamespace, "link", "show", "cluster", "up");
         return !result.out().isBlank();
     }
 
     void limitBandwidth(LabState.Node node, int megabitsPerSecond) {
-        addRateLimit(switchNamespace, LabPlan.switchPortName(node.name()), megabitsPerSecond);
-        addRateLimit(LabPlan.namespace(lab.name(), node.name()), "cl0", megabitsPerSecond);
-    }
+        forEachCableEnd(node, (namespace, device) -> addRateLimit(namespace, device, megabitsPerSecond)); }
 
-    private static void addRateLimit(String namespace, String device, int megabitsPerSecond) {
+/** Passes the namespace and the device of both ends of each of a node's cluster links. */
+private void forEachCableEnd(LabState.Node node, BiConsumer<String, String> action) { for (int link : links.numbers()) { action.accept(switchNamespace, LabLinks.port(node, link)); action.accept(LabPlan.namespace(lab.name(), node.name()), LabLinks.device(link)); } }
+
+private static void addRateLimit(String namespace, String device, int megabitsPerSecond) {
         Shell.run(
                 "tc",
                 "-n",
@@ -358,29 +351,9 @@ final class LabNetwork {
 
     private void removeRateLimit(LabState.Node node) {
         // Ignore failures: the link or the limit may not exist.
-        Shell.tryRun(
-                "",
-                "tc",
-                "-n",
-                switchNamespace,
-                "qdisc",
-                "del",
-                "dev",
-                LabPlan.switchPortName(node.name()),
-                "root");
-        Shell.tryRun(
-                "",
-                "tc",
-                "-n",
-                LabPlan.namespace(lab.name(), node.name()),
-                "qdisc",
-                "del",
-                "dev",
-                "cl0",
-                "root");
-    }
+forEachCableEnd(node, (namespace, device) -> Shell.tryRun("", "tc", "-n", namespace, "qdisc", "del", "dev", device, "root")); }
 
-    /** Removes all cuts and the bandwidth limit from a node's cluster link. */
+/** Removes all cuts and the bandwidth limit from a node's cluster link. */
     void heal(LabState.Node node) {
         var portCommands = Stream.of("from", "to").map(set -> portRemovalCommands(set, node));
         var portPairCommands =
@@ -393,7 +366,7 @@ final class LabNetwork {
                                                         + portPairCommand(verb, peer, node))
                                         .collect(joining()));
         runNft(Stream.concat(portCommands, portPairCommands).collect(joining()));
-        removeRateLimit(node);
+        removeRateLimit(node); links.faultyLinks().apply(node).forEach(link -> links.heal(node, link));
     }
 
     /** Adds the entry before deleting it, because deleting a missing entry fails. */
@@ -412,9 +385,9 @@ final class LabNetwork {
                 ports(from).flatMap(source -> ports(to).map(target -> source + " . " + target)));
     }
 
-    /** Returns the quoted names of both ports through which a node can reach the switch. */
+    /** Returns the quoted names of all ports through which a node can reach a switch. */
     private static Stream<String> ports(LabState.Node node) {
-        return Stream.of(LabPlan.switchPortName(node.name()), LabPlan.relayPortName(node.name()))
+        return Stream.of(LabPlan.switchPortName(node.name()), LabPlan.relayPortName(node.name()), LabLinks.port(node, 2))
                 .map(port -> "\"" + port + "\"");
     }
 
@@ -434,7 +407,7 @@ final class LabNetwork {
                     .collect(toMap(LabState.Node::name, _ -> LabStatus.Link.SWITCH_OFF));
         }
         var blockedDestinations = portsInSet("to");
-        var blockedSources = portsInSet("from");
+        var blockedSources = portsInSet("from"); var faultyLinks = links.faultyLinks();
         var portsInBlockedPairs =
                 listSetElements(switchNamespace, "list", "set", "bridge", "belay", "between");
         return lab.nodes().stream()
@@ -447,7 +420,7 @@ final class LabNetwork {
                                             LabStatus.Link.of(
                                                     blockedDestinations.contains(port),
                                                     blockedSources.contains(port));
-                                    return link == LabStatus.Link.UP
+                                    if (link == LabStatus.Link.UP && !faultyLinks.apply(node).isEmpty()) { return LabStatus.Link.CUT_LINK; } return link == LabStatus.Link.UP
                                                     && portsInBlockedPairs.contains(port)
                                             ? LabStatus.Link.CUT_PAIR
                                             : link;

@@ -32,7 +32,7 @@ public final class LabOptions {
     private String settings = "";
     private FenceBehavior fenceBehavior = FenceBehavior.OFF;
     private boolean hasFakeClock;
-    private boolean encrypted;
+    private boolean encrypted; private boolean hasSecondLink;
     private boolean formsClusterByJoining;
     private Optional<Path> restoreFrom = Optional.empty();
     private ProgressListener progressListener = _ -> {};
@@ -127,7 +127,10 @@ public final class LabOptions {
         return with(copy -> copy.hasFakeClock = enabled);
     }
 
-    /** Encrypts the traffic between nodes from the start. */
+    /** Sets the number of cluster networks, each with its own switch. */
+public LabOptions withLinks(int count) { if (count < 1 || count > 2) { throw new LabUsageException("a lab must have 1 or 2 links, not " + count); } return with(copy -> copy.hasSecondLink = count == 2); }
+
+/** Encrypts the traffic between nodes from the start. */
     public LabOptions withEncryption(boolean enabled) {
         return with(copy -> copy.encrypted = enabled);
     }
@@ -165,7 +168,7 @@ public final class LabOptions {
         copy.settings = settings;
         copy.fenceBehavior = fenceBehavior;
         copy.hasFakeClock = hasFakeClock;
-        copy.encrypted = encrypted;
+        copy.encrypted = encrypted; copy.hasSecondLink = hasSecondLink;
         copy.formsClusterByJoining = formsClusterByJoining;
         copy.restoreFrom = restoreFrom;
         copy.progressListener = progressListener;
@@ -232,7 +235,9 @@ public final class LabOptions {
         return hasFakeClock;
     }
 
-    boolean isEncrypted() {
+    boolean hasSecondLink() { return hasSecondLink; }
+
+boolean isEncrypted() {
         return encrypted;
     }
 

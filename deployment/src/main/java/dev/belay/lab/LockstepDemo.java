@@ -22,7 +22,7 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
      * Cuts the power three times. The first cut hits the primary. The second hits the same server,
      * which has become the secondary. The third hits the new primary.
      */
-    void run() {
+    Lab.Guest run() {
         output.accept("");
         output.accept(
                 "Part 2: fault tolerance. Creating VM '"
@@ -54,7 +54,7 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
                                     requireErrorFree(client.stats()).replyCount(),
                                     diskRecords.count(),
                                     3 * RECORDS_PER_BATCH));
-        }
+        } return guest;
     }
 
     private void powerCycle(String server, SteadyClient client) {

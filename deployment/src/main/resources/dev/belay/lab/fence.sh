@@ -16,6 +16,7 @@ running() { ip netns pids "$namespace" 2>/dev/null; }
 # As `lab kill` does it: the cables first, so that nobody hears last words; then everything at once.
 power_off() {
   ip -n "$namespace" link set dev cl0 down 2>/dev/null
+  ip -n "$namespace" link set dev cl1 down 2>/dev/null
   ip -n "$namespace" link set dev up0 down 2>/dev/null
   local pids
   while pids=$(running) && [ -n "$pids" ]; do

@@ -108,9 +108,9 @@ public final class CapacityForecast {
  }
 
  /** If no server qualifies for a mirror yet, any of them may get it later. */
- private Vm withExpectedMirror(Present state, ServerName primary) {
-  return ReplicaIds.secondary(state).map(ReplicaId::server).filter(server -> !server.equals(primary)).or(() -> secondServer(state.vm(), primary, PairPurpose.MIRROR))
-    .map(mirror -> state.vm().withUpToDateDisksOn(primary, mirror)).orElseGet(() -> state.vm().withUpToDateDisksOn());
+ private Vm withExpectedMirror(Present state, ServerName primary) { var vm = state.vm().withoutMirror();
+  return ReplicaIds.secondary(state).map(ReplicaId::server).filter(server -> !server.equals(primary)).or(() -> secondServer(vm, primary, PairPurpose.MIRROR))
+    .map(mirror -> vm.withUpToDateDisksOn(primary, mirror)).orElseGet(vm::withUpToDateDisksOn);
  }
 
  private Optional<ServerName> secondServer(Vm vm, ServerName primary, PairPurpose purpose) {

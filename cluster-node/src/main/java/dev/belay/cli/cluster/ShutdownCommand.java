@@ -61,7 +61,7 @@ final class ShutdownCommand implements Callable<Integer> {
    if (!progress.isEmpty() && !progress.equals(lastProgress)) { session.report(start.elapsed(), "waiting for " + progress); }
    lastProgress = progress;
    Thread.sleep(POLL_INTERVAL);
-   response = session.client().tryGet(PATH).orElse(response);
+   response = session.client().tryGet(PATH).filter(update -> update.status() == 200).orElse(response);
   }
   var outcome = describeOutcome(response);
   session.printSummary(response, () -> outcome);

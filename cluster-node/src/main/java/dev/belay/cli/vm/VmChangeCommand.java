@@ -120,7 +120,7 @@ final class VmChangeCommand extends VmSubcommand {
                 && specFile.isEmpty()
                 && fields.isEmpty()
                 && SpecEditor.hasTerminal()) {
-            return run(session -> SpecEditor.edit(session, name.get()));
+            return run(session -> SpecEditor.edit(session, name.get(), override));
         }
         if (specFile.isPresent() == !fields.isEmpty() || (specFile.isEmpty() && name.isEmpty())) {
             throw new ParameterException(

@@ -66,7 +66,7 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
  /** Checks new VMs together, so that a batch is refused before any of them exists. */
  void requireRoomToStart(List<VmSpec> specs) {
   var existing = api.reader().vms().stream().map(Present::name).collect(toSet());
-  var newVms = specs.stream().filter(spec -> !existing.contains(spec.name())).<Present>map(spec -> new VmState.Waiting(Vm.create(spec, DesiredState.RUNNING, new Epoch(0)), List.of())).toList();
+  var newVms = specs.stream().filter(spec -> !existing.contains(spec.name())).<Present>map(spec -> new VmState.Waiting(Vm.create(spec, DesiredState.RUNNING, Epoch.NONE), List.of())).toList();
   if (!newVms.isEmpty()) { requireNoShutdown(); }
   if (isEnforced()) { requireCapacity(newVms); }
  }

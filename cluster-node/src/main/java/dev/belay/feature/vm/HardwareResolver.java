@@ -106,14 +106,14 @@ record HardwareResolver(ClusterReader reader) {
      */
     void requireSupportedByCluster(VmSpec spec) {
         if (spec.slots().isEmpty()
-                && spec.bootOrder().isEmpty()
+                && spec.bootOrder().isEmpty() && spec.healthCheck().isEmpty()
                 && spec.hardware().cpuFlagsOrEmpty().isEmpty()) {
             return;
         }
         reader.errorIfVersionBelow(SLOTS_MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw ProblemException.conflict(
-                            "Cannot store the VM's device slots, boot order or CPU flags yet: %s.%s"
+                            "Cannot store the VM's device slots, boot order, health check or CPU flags yet: %s.%s"
                                     .formatted(reason, VmResource.NOTHING_CHANGED),
                             "Try again when the update is final.");
                 });
