@@ -1,15 +1,15 @@
 package dev.belay.system;
 
-import java.io.IOException;
-import dev.belay.input.Mappers;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 
@@ -220,23 +220,52 @@ record ClusterDriver(Lab lab) {
         await().atMost(TIMEOUT).untilAsserted(() -> assertSingleQemu(vmName));
     }
 
-/** Creates a test guest with a mirrored disk and a shell, and waits until it has booted. */
-GuestClient createVmWithShell(String name, String extraFieldsJson) throws IOException {
- var spec = (ObjectNode) Mappers.PLAIN.readTree(extraFieldsJson.replace('\'', '"'));
- spec.put("name", name).put("memoryMiB", 128).put("kernel", System.getenv("BELAY_GUEST_KERNEL")).put("initrd", System.getenv("BELAY_GUEST_INITRD"));
- spec.putArray("disks").addObject().put("name", "data").put("kind", "mirrored").put("sizeMiB", 32);
- var vm = lab.createVm(name, address -> {
-  spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
-  return spec.put("commandLine", TestVm.KERNEL_OPTIONS + " belay.shell=10 belay.ip=" + address + "/24"); });
- var guest = new GuestClient(vm.address());
- awaitReachable(guest);
- return guest;
-}
+    /** Creates a test guest with a mirrored disk and a shell, and waits until it has booted. */
+    GuestClient createVmWithShell(String name, String extraFieldsJson) throws IOException {
+        var spec = (ObjectNode) Mappers.PLAIN.readTree(extraFieldsJson.replace('\'', '"'));
+        spec.put("name", name)
+                .put("memoryMiB", 128)
+                .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
+                .put("initrd", System.getenv("BELAY_GUEST_INITRD"));
+        spec.putArray("disks")
+                .addObject()
+                .put("name", "data")
+                .put("kind", "mirrored")
+                .put("sizeMiB", 32);
+        var vm =
+                lab.createVm(
+                        name,
+                        address -> {
+                            spec.putArray("nics")
+                                    .addObject()
+                                    .put("bridge", "br0")
+                                    .put("address", address);
+                            return spec.put(
+                                    "commandLine",
+                                    TestVm.KERNEL_OPTIONS
+                                            + " belay.shell=10 belay.ip="
+                                            + address
+                                            + "/24");
+                        });
+        var guest = new GuestClient(vm.address());
+        awaitReachable(guest);
+        return guest;
+    }
 
-void awaitField(String vmName, String field, String pattern) { await().atMost(TIMEOUT).untilAsserted(() -> assertThat(vm(vmName).path(field).asText()).as(vmName).containsPattern(pattern)); }
+    void awaitField(String vmName, String field, String pattern) {
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(vm(vmName).path(field).asText())
+                                .as(vmName)
+                                .containsPattern(pattern));
+    }
 
-/** Runs a command that must succeed, and returns its output. */
-String belay(String arguments) throws IOException { return Script.run(("../../belay " + arguments + " --lab " + lab.name()).split(" ")); }
+    /** Runs a command that must succeed, and returns its output. */
+    String belay(String arguments) throws IOException {
+        return Script.run(("../../belay " + arguments + " --lab " + lab.name()).split(" "));
+    }
 
-String overview() { return lab.get("/api/v1/overview").orElseThrow().toString(); }
+    String overview() {
+        return lab.get("/api/v1/overview").orElseThrow().toString();
+    }
 }

@@ -1,119 +1,166 @@
 package dev.belay.system;
 
-import java.util.List;
-import static org.awaitility.Awaitility.await;
-import java.nio.file.attribute.FileTime;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.api.AfterEach;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.Lab;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import dev.belay.lab.Lab;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import org.junit.jupiter.api.BeforeAll;
-import java.time.Duration;
 
-/** Shuts down three servers, of which charlie has no vote, and a witness. The VM web starts after db, and idle is stopped. */
+/**
+ * Shuts down three servers, of which charlie has no vote, and a witness. The VM web starts after
+ * db, and idle is stopped.
+ */
 @Tag("failover")
 class ClusterShutdownTest {
- private static final String SHUTDOWN = "/api/v1/cluster/shutdown";
+    private static final String SHUTDOWN = "/api/v1/cluster/shutdown";
 
- @RegisterExtension static final LabExtension LAB = new LabExtension("power", 3, 1, options -> options);
+    @RegisterExtension
+    static final LabExtension LAB = new LabExtension("power", 3, 1, options -> options);
 
- private static Lab lab;
- private static ClusterDriver cluster;
- private static GuestClient db;
- private static GuestClient web;
+    private static Lab lab;
+    private static ClusterDriver cluster;
+    private static GuestClient db;
+    private static GuestClient web;
 
- @BeforeAll static void createVms() throws IOException {
-  lab = LAB.lab();
-  cluster = new ClusterDriver(lab);
-  db = cluster.createVmWithShell("db", "{}");
-  web = cluster.createVmWithShell("web", "{'after': ['db']}");
-  var idle = "{\"name\": \"idle\", \"memoryMiB\": 64, \"disks\": [{\"name\": \"a\", \"kind\": \"mirrored\", \"sizeMiB\": 8}]}";
-  assertThat(RawApi.call(lab, "POST", "/api/v1/vms?start=false", idle).status()).isEqualTo(201);
- }
+    @BeforeAll
+    static void createVms() throws IOException {
+        lab = LAB.lab();
+        cluster = new ClusterDriver(lab);
+        db = cluster.createVmWithShell("db", "{}");
+        web = cluster.createVmWithShell("web", "{'after': ['db']}");
+        var idle =
+                "{\"name\": \"idle\", \"memoryMiB\": 64, \"disks\": [{\"name\": \"a\", \"kind\": \"mirrored\", \"sizeMiB\": 8}]}";
+        assertThat(RawApi.call(lab, "POST", "/api/v1/vms?start=false", idle).status())
+                .isEqualTo(201);
+    }
 
- private static void awaitAllOff() { await().atMost(Duration.ofMinutes(5)).until(() -> lab.nodes().stream().noneMatch(lab::isPoweredOn)); }
+    private static void awaitAllOff() {
+        await().atMost(Duration.ofMinutes(5))
+                .until(() -> lab.nodes().stream().noneMatch(lab::isPoweredOn));
+    }
 
- private static void assertOnlyRunningVmsReturn() {
-  cluster.awaitReachable(db);
-  cluster.awaitReachable(web);
-  cluster.awaitField("web", "state", "Running");
-  assertThat(cluster.vm("idle").path("desired").asText()).isEqualTo("STOPPED");
-  assertThat(lab.get(SHUTDOWN).orElseThrow().path("phase").asText()).isEqualTo("NONE");
- }
+    private static void assertOnlyRunningVmsReturn() {
+        cluster.awaitReachable(db);
+        cluster.awaitReachable(web);
+        cluster.awaitField("web", "state", "Running");
+        assertThat(cluster.vm("idle").path("desired").asText()).isEqualTo("STOPPED");
+        assertThat(lab.get(SHUTDOWN).orElseThrow().path("phase").asText()).isEqualTo("NONE");
+    }
 
- @AfterEach void powerOn() {
-  lab.nodes().forEach(lab::start);
-  lab.awaitReady(ClusterDriver.TIMEOUT);
- }
+    @AfterEach
+    void powerOn() {
+        lab.nodes().forEach(lab::start);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+    }
 
- private static List<String> startsAndStops() {
-  return lab.get("/api/v1/events?limit=1000").orElseThrow().path("events").valueStream().map(entry -> entry.at("/event/type").asText() + " " + entry.path("name").asText())
-    .filter(text -> text.matches("(StopBegan|VmStopped|VmStarted) (db|web)")).toList();
- }
+    private static List<String> startsAndStops() {
+        return lab.get("/api/v1/events?limit=1000")
+                .orElseThrow()
+                .path("events")
+                .valueStream()
+                .map(entry -> entry.at("/event/type").asText() + " " + entry.path("name").asText())
+                .filter(text -> text.matches("(StopBegan|VmStopped|VmStarted) (db|web)"))
+                .toList();
+    }
 
- private static FileTime markerTime(String node, String marker) throws IOException { return Files.getLastModifiedTime(lab.directory().resolve(node).resolve(marker)); }
+    private static FileTime markerTime(String node, String marker) throws IOException {
+        return Files.getLastModifiedTime(lab.directory().resolve(node).resolve(marker));
+    }
 
- /** Once NUT has begun a shutdown, it completes it even if mains power returns. */
- @Test void upsShutsDownInOrderAlthoughPowerReturnsMidway(@TempDir Path directory) throws IOException {
-  cluster.belay("vm protect web --level system --wait");
-  assertThat(db.runShell("echo unflushed >/data/note && echo ok")).isEqualTo("ok");
-  try (var ups = new SimulatedUps(directory)) {
-   ups.start("%s cluster shutdown --within 5m --api %s".formatted(Path.of("../../belay").toAbsolutePath(), lab.apiUri("alpha")));
-   ups.setStatus("OB LB");
-   await().atMost(ClusterDriver.TIMEOUT).untilAsserted(() -> assertThat(ups.monitorOutput()).contains("shuts down within 300 s"));
-   ups.setStatus("OL");
-   awaitAllOff();
-   assertThat(ups.monitorOutput()).contains("All VMs have stopped");
-  }
-  for (var voter : List.of("alpha", "bravo", "witness")) { assertThat(markerTime(voter, "off")).as(voter).isGreaterThan(markerTime("charlie", "off")); }
-  powerOn();
-  lab.post("/api/v1/vms/web/protect?level=restart");
-  assertOnlyRunningVmsReturn();
-  assertThat(db.runShell("cat /data/note")).isEqualTo("unflushed");
-  assertThat(startsAndStops()).endsWith("StopBegan web", "VmStopped web", "StopBegan db", "VmStopped db", "VmStarted db", "VmStarted web");
- }
+    /** Once NUT has begun a shutdown, it completes it even if mains power returns. */
+    @Test
+    void upsShutsDownInOrderAlthoughPowerReturnsMidway(@TempDir Path directory) throws IOException {
+        cluster.belay("vm protect web --level system --wait");
+        assertThat(db.runShell("echo unflushed >/data/note && echo ok")).isEqualTo("ok");
+        try (var ups = new SimulatedUps(directory)) {
+            ups.start(
+                    "%s cluster shutdown --within 5m --api %s"
+                            .formatted(
+                                    Path.of("../../belay").toAbsolutePath(), lab.apiUri("alpha")));
+            ups.setStatus("OB LB");
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(ups.monitorOutput()).contains("shuts down within 300 s"));
+            ups.setStatus("OL");
+            awaitAllOff();
+            assertThat(ups.monitorOutput()).contains("All VMs have stopped");
+        }
+        for (var voter : List.of("alpha", "bravo", "witness")) {
+            assertThat(markerTime(voter, "off"))
+                    .as(voter)
+                    .isGreaterThan(markerTime("charlie", "off"));
+        }
+        powerOn();
+        lab.post("/api/v1/vms/web/protect?level=restart");
+        assertOnlyRunningVmsReturn();
+        assertThat(db.runShell("cat /data/note")).isEqualTo("unflushed");
+        assertThat(startsAndStops())
+                .endsWith(
+                        "StopBegan web",
+                        "VmStopped web",
+                        "StopBegan db",
+                        "VmStopped db",
+                        "VmStarted db",
+                        "VmStarted web");
+    }
 
- private static void ignorePowerButton(GuestClient guest) throws IOException {
-  assertThat(guest.runShell("kill -STOP $(ps | awk '/[p]ower-button/ {print $1}') && echo ok")).isEqualTo("ok");
- }
+    private static void ignorePowerButton(GuestClient guest) throws IOException {
+        assertThat(
+                        guest.runShell(
+                                "kill -STOP $(ps | awk '/[p]ower-button/ {print $1}') && echo ok"))
+                .isEqualTo("ok");
+    }
 
- @Test void deadWitnessAndStubbornGuestDoNotBlockShutdown() throws IOException {
-  ignorePowerButton(web);
-  assertThat(db.runShell("echo clean >/data/note && echo ok")).isEqualTo("ok");
-  lab.cutPower("witness");
-  await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().until(() -> lab.post(SHUTDOWN + "?withinSeconds=60").has("phase"));
-  assertThat(cluster.belay("cluster shutdown")).as("a second call joins the first").contains("within 60 s", "All VMs have stopped");
-  awaitAllOff();
-  lab.servers().forEach(lab::start);
-  assertOnlyRunningVmsReturn();
-  assertThat(db.runShell("cat /data/note")).isEqualTo("clean");
- }
+    @Test
+    void deadWitnessAndStubbornGuestDoNotBlockShutdown() throws IOException {
+        ignorePowerButton(web);
+        assertThat(db.runShell("echo clean >/data/note && echo ok")).isEqualTo("ok");
+        lab.cutPower("witness");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> lab.post(SHUTDOWN + "?withinSeconds=60").has("phase"));
+        assertThat(cluster.belay("cluster shutdown"))
+                .as("a second call joins the first")
+                .contains("within 60 s", "All VMs have stopped");
+        awaitAllOff();
+        lab.servers().forEach(lab::start);
+        assertOnlyRunningVmsReturn();
+        assertThat(db.runShell("cat /data/note")).isEqualTo("clean");
+    }
 
- @Test void batteryRunsOutMidway() throws IOException {
-  beginAndStallAtDb();
-  lab.nodes().forEach(lab::cutPower);
-  powerOn();
-  assertOnlyRunningVmsReturn();
-  assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
- }
+    @Test
+    void batteryRunsOutMidway() throws IOException {
+        beginAndStallAtDb();
+        lab.nodes().forEach(lab::cutPower);
+        powerOn();
+        assertOnlyRunningVmsReturn();
+        assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
+    }
 
- private static void beginAndStallAtDb() throws IOException {
-  ignorePowerButton(db);
-  lab.post(SHUTDOWN);
-  cluster.awaitField("db", "state", "Stopping");
- }
+    private static void beginAndStallAtDb() throws IOException {
+        ignorePowerButton(db);
+        lab.post(SHUTDOWN);
+        cluster.awaitField("db", "state", "Stopping");
+    }
 
- @Test void canceledShutdownStartsVmsAndPowersNothingOff() throws IOException {
-  beginAndStallAtDb();
-  assertThat(RawApi.call(lab, "POST", "/api/v1/vms/idle/start", "").errorText()).contains("during a cluster shutdown");
-  cluster.belay("cluster shutdown --cancel");
-  assertOnlyRunningVmsReturn();
-  assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
- }
+    @Test
+    void canceledShutdownStartsVmsAndPowersNothingOff() throws IOException {
+        beginAndStallAtDb();
+        assertThat(RawApi.call(lab, "POST", "/api/v1/vms/idle/start", "").errorText())
+                .contains("during a cluster shutdown");
+        cluster.belay("cluster shutdown --cancel");
+        assertOnlyRunningVmsReturn();
+        assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
+    }
 }

@@ -1,116 +1,157 @@
 package dev.belay.system;
 
-import dev.belay.lab.ComponentFault;
-import java.util.List;
-import static org.awaitility.Awaitility.await;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.api.AfterEach;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.lab.ComponentFault;
+import dev.belay.lab.Lab;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import dev.belay.lab.Lab;
-import java.time.Duration;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Hangs real guests, with each type of health check at another protection level. */
 @Tag("failover")
 class GuestHealthTest {
- /** Well above the checks' timeout plus the probe interval. */
- private static final Duration LONG_OUTAGE = Duration.ofSeconds(30);
+    /** Well above the checks' timeout plus the probe interval. */
+    private static final Duration LONG_OUTAGE = Duration.ofSeconds(30);
 
- @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
- private final Lab lab = LAB.lab();
- private final ClusterDriver cluster = new ClusterDriver(lab);
+    private final Lab lab = LAB.lab();
+    private final ClusterDriver cluster = new ClusterDriver(lab);
 
- @AfterEach void deleteVms() {
-  lab.repairAll();
-  lab.get("/api/v1/vms").orElseThrow().forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
- }
+    @AfterEach
+    void deleteVms() {
+        lab.repairAll();
+        lab.get("/api/v1/vms")
+                .orElseThrow()
+                .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
+    }
 
- /** Without its pvpanic driver, the guest cannot tell QEMU that it has crashed. */
- private static void hang(GuestClient guest) throws IOException {
-  assertThat(guest.runShell("echo 0 >/proc/sys/kernel/panic && rmmod pvpanic_pci && echo ok")).isEqualTo("ok");
-  guest.panic();
- }
+    /** Without its pvpanic driver, the guest cannot tell QEMU that it has crashed. */
+    private static void hang(GuestClient guest) throws IOException {
+        assertThat(guest.runShell("echo 0 >/proc/sys/kernel/panic && rmmod pvpanic_pci && echo ok"))
+                .isEqualTo("ok");
+        guest.panic();
+    }
 
- private void assertRestartsAfterHang(String name, GuestClient guest, String target) throws IOException {
-  cluster.awaitField(name, "protection", "^PROTECTED");
-  var bootId = guest.bootId().orElseThrow();
-  assertThat(guest.appendLineToDisk("kept")).contains(1L);
-  assertThat(cluster.vm(name).path("failovers").asInt()).isZero();
-  hang(guest);
-  await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.withShortTimeout().bootId().filter(id -> !id.equals(bootId)).isPresent());
-  assertThat(cluster.lastFailoverReport(name).path("cause").asText()).contains("health check (" + target + ") failed");
-  assertThat(guest.diskLineCount()).isEqualTo(1);
-  cluster.awaitField(name, "protection", "^PROTECTED");
- }
+    private void assertRestartsAfterHang(String name, GuestClient guest, String target)
+            throws IOException {
+        cluster.awaitField(name, "protection", "^PROTECTED");
+        var bootId = guest.bootId().orElseThrow();
+        assertThat(guest.appendLineToDisk("kept")).contains(1L);
+        assertThat(cluster.vm(name).path("failovers").asInt()).isZero();
+        hang(guest);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() ->
+                        guest.withShortTimeout()
+                                .bootId()
+                                .filter(id -> !id.equals(bootId))
+                                .isPresent());
+        assertThat(cluster.lastFailoverReport(name).path("cause").asText())
+                .contains("health check (" + target + ") failed");
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+        cluster.awaitField(name, "protection", "^PROTECTED");
+    }
 
- @Test void agentCheckRestartsHungGuestInLockstep() throws IOException {
-  var guest = cluster.createVmWithShell("agent", "{'guestAgent': true, 'healthCheck': {'type': 'agent', 'timeoutSeconds': 15, 'bootSeconds': 90, 'restart': true}}");
-  lab.post("/api/v1/vms/agent/protect?level=system");
-  lab.awaitLockstep("agent", ClusterDriver.TIMEOUT);
-  assertRestartsAfterHang("agent", guest, "guest agent");
- }
+    @Test
+    void agentCheckRestartsHungGuestInLockstep() throws IOException {
+        var guest =
+                cluster.createVmWithShell(
+                        "agent",
+                        "{'guestAgent': true, 'healthCheck': {'type': 'agent', 'timeoutSeconds': 15, 'bootSeconds': 90, 'restart': true}}");
+        lab.post("/api/v1/vms/agent/protect?level=system");
+        lab.awaitLockstep("agent", ClusterDriver.TIMEOUT);
+        assertRestartsAfterHang("agent", guest, "guest agent");
+    }
 
- @Test void watchdogDeviceSurvivesSwitchoverAndRestartsHungGuest() throws IOException {
-  var guest = createWithWatchdog("dog");
-  lab.post("/api/v1/vms/dog/protect?level=system");
-  lab.awaitLockstep("dog", ClusterDriver.TIMEOUT);
-  cluster.belay("vm switchover dog --wait");
-  cluster.belay("vm protect dog --level component --wait");
-  assertRestartsAfterHang("dog", guest, "watchdog device");
- }
+    @Test
+    void watchdogDeviceSurvivesSwitchoverAndRestartsHungGuest() throws IOException {
+        var guest = createWithWatchdog("dog");
+        lab.post("/api/v1/vms/dog/protect?level=system");
+        lab.awaitLockstep("dog", ClusterDriver.TIMEOUT);
+        cluster.belay("vm switchover dog --wait");
+        cluster.belay("vm protect dog --level component --wait");
+        assertRestartsAfterHang("dog", guest, "watchdog device");
+    }
 
- private GuestClient createWithWatchdog(String name) throws IOException {
-  var guest = cluster.createVmWithShell(name, "{'healthCheck': {'type': 'watchdog', 'restart': true}}");
-  assertThat(guest.runShell("cd /modules/watchdog; for m in $(cat order); do insmod $m.ko; done; test -c /dev/watchdog && watchdog -T 15 -t 1 /dev/watchdog >/dev/null && echo ok")).isEqualTo("ok");
-  return guest;
- }
+    private GuestClient createWithWatchdog(String name) throws IOException {
+        var guest =
+                cluster.createVmWithShell(
+                        name, "{'healthCheck': {'type': 'watchdog', 'restart': true}}");
+        assertThat(
+                        guest.runShell(
+                                "cd /modules/watchdog; for m in $(cat order); do insmod $m.ko; done; test -c /dev/watchdog && watchdog -T 15 -t 1 /dev/watchdog >/dev/null && echo ok"))
+                .isEqualTo("ok");
+        return guest;
+    }
 
- @Test void pauseAndLostUplinkAreNoHangButACrashIs() throws IOException {
-  var guest = cluster.createVmWithShell("tcp", "{'healthCheck': {'type': 'tcp', 'port': 7, 'timeoutSeconds': 15, 'bootSeconds': 90, 'restart': true}}");
-  createWithWatchdog("bystander");
-  var vms = List.of("tcp", "bystander");
-  vms.forEach(vm -> cluster.awaitField(vm, "protection", "^PROTECTED"));
-  lab.powerOffSwitch();
-  await().during(LONG_OUTAGE).pollInterval(Duration.ofSeconds(1)).atMost(ClusterDriver.TIMEOUT).until(() -> lab.unpausedQemuProcesses("tcp").isEmpty());
-  lab.powerOnSwitch();
-  lab.awaitReady(ClusterDriver.TIMEOUT);
-  cluster.awaitField("tcp", "protection", "^PROTECTED");
-  var server = cluster.serverOf("tcp");
-  lab.injectFault(server, ComponentFault.UPLINK_CARRIER);
-  cluster.awaitField("tcp", "primary", cluster.otherServer(server));
-  lab.repairAll();
-  vms.forEach(vm -> cluster.awaitField(vm, "protection", "^PROTECTED"));
-  for (var vm : vms) { assertThat(cluster.belay("events " + vm)).contains(vm).doesNotContain("the health check"); }
+    @Test
+    void pauseAndLostUplinkAreNoHangButACrashIs() throws IOException {
+        var guest =
+                cluster.createVmWithShell(
+                        "tcp",
+                        "{'healthCheck': {'type': 'tcp', 'port': 7, 'timeoutSeconds': 15, 'bootSeconds': 90, 'restart': true}}");
+        createWithWatchdog("bystander");
+        var vms = List.of("tcp", "bystander");
+        vms.forEach(vm -> cluster.awaitField(vm, "protection", "^PROTECTED"));
+        lab.powerOffSwitch();
+        await().during(LONG_OUTAGE)
+                .pollInterval(Duration.ofSeconds(1))
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> lab.unpausedQemuProcesses("tcp").isEmpty());
+        lab.powerOnSwitch();
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        cluster.awaitField("tcp", "protection", "^PROTECTED");
+        var server = cluster.serverOf("tcp");
+        lab.injectFault(server, ComponentFault.UPLINK_CARRIER);
+        cluster.awaitField("tcp", "primary", cluster.otherServer(server));
+        lab.repairAll();
+        vms.forEach(vm -> cluster.awaitField(vm, "protection", "^PROTECTED"));
+        for (var vm : vms) {
+            assertThat(cluster.belay("events " + vm))
+                    .contains(vm)
+                    .doesNotContain("the health check");
+        }
 
-  assertRestartsAfterHang("tcp", guest, "TCP port 7");
- }
+        assertRestartsAfterHang("tcp", guest, "TCP port 7");
+    }
 
- @Test void guestWithoutBootDeviceIsRestartedUpToTheLimitAndMistypedCheckNever() throws IOException {
-  var spec = """
-    {"name": "blank", "memoryMiB": 64, "guestAgent": true, "disks": [{"name": "root", "kind": "mirrored", "sizeMiB": 8}],
-     "healthCheck": {"type": "agent", "timeoutSeconds": 15, "bootSeconds": 15, "restart": true, "maxRestarts": 1}}
-    """;
-  assertThat(RawApi.call(lab, "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
-  cluster.createVmWithShell("typo", "{}");
-  checkPort("typo", 77);
-  cluster.awaitField("typo", "explanation", "correct the check");
-  cluster.awaitField("blank", "explanation", "reached maxRestarts");
-  await().atMost(ClusterDriver.TIMEOUT).untilAsserted(() -> assertThat(cluster.overview()).contains("blank is possibly down"));
-  checkPort("typo", 7);
-  cluster.awaitField("typo", "protection", "^PROTECTED");
+    @Test
+    void guestWithoutBootDeviceIsRestartedUpToTheLimitAndMistypedCheckNever() throws IOException {
+        var spec =
+                """
+                {"name": "blank", "memoryMiB": 64, "guestAgent": true, "disks": [{"name": "root", "kind": "mirrored", "sizeMiB": 8}],
+                 "healthCheck": {"type": "agent", "timeoutSeconds": 15, "bootSeconds": 15, "restart": true, "maxRestarts": 1}}
+                """;
+        assertThat(RawApi.call(lab, "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+        cluster.createVmWithShell("typo", "{}");
+        checkPort("typo", 77);
+        cluster.awaitField("typo", "explanation", "correct the check");
+        cluster.awaitField("blank", "explanation", "reached maxRestarts");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(cluster.overview()).contains("blank is possibly down"));
+        checkPort("typo", 7);
+        cluster.awaitField("typo", "protection", "^PROTECTED");
 
-  assertThat(cluster.vm("blank").path("failovers").asInt()).isEqualTo(1);
-  assertThat(cluster.vm("typo").path("failovers").asInt()).isZero();
- }
+        assertThat(cluster.vm("blank").path("failovers").asInt()).isEqualTo(1);
+        assertThat(cluster.vm("typo").path("failovers").asInt()).isZero();
+    }
 
- private void checkPort(String name, int port) {
-  var spec = (ObjectNode) cluster.vm(name);
-  spec.putObject("healthCheck").put("type", "tcp").put("port", port).put("timeoutSeconds", 15).put("restart", true);
-  var response = RawApi.call(lab, "PUT", "/api/v1/vms/" + name, spec.toString());
-  assertThat(response.status()).as(response.errorText()).isEqualTo(202);
- }
+    private void checkPort(String name, int port) {
+        var spec = (ObjectNode) cluster.vm(name);
+        spec.putObject("healthCheck")
+                .put("type", "tcp")
+                .put("port", port)
+                .put("timeoutSeconds", 15)
+                .put("restart", true);
+        var response = RawApi.call(lab, "PUT", "/api/v1/vms/" + name, spec.toString());
+        assertThat(response.status()).as(response.errorText()).isEqualTo(202);
+    }
 }

@@ -81,7 +81,8 @@ class LayeringTest {
         assertLayers(
                 "dev.belay",
                 ".",
-                "bench", "chaos",
+                "bench",
+                "chaos",
                 "explore judge programs",
                 "lab doctor setup",
                 "node",

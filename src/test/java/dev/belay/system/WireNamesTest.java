@@ -1,8 +1,5 @@
 package dev.belay.system;
 
-import dev.belay.decision.capacity.CapacityPolicy;
-import dev.belay.decision.shutdown.ClusterShutdown;
-import dev.belay.decision.link.ClusterLinks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -13,12 +10,15 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
@@ -58,7 +58,10 @@ class WireNamesTest {
                     ServerInput.Request.class,
                     ClusterInput.class,
                     AccessInput.class,
-                    RevokedSessions.RevokeSession.class, CapacityPolicy.Input.class, ClusterShutdown.Input.class, ClusterLinks.Input.class,
+                    RevokedSessions.RevokeSession.class,
+                    CapacityPolicy.Input.class,
+                    ClusterShutdown.Input.class,
+                    ClusterLinks.Input.class,
                     BackupPlanInput.class,
                     DrillPlanInput.class,
                     EncryptionInput.class,

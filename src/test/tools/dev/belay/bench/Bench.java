@@ -16,7 +16,8 @@ import picocli.CommandLine.Spec;
             FailoverBench.class,
             CostBench.class,
             DiskBench.class,
-            ImportBench.class, LinkBench.class,
+            ImportBench.class,
+            LinkBench.class,
             RestoreBench.class,
             ScaleBench.class,
             WorkloadBench.class

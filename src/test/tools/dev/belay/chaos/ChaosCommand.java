@@ -80,7 +80,12 @@ public final class ChaosCommand implements Callable<Integer> {
                     "Lab only: run libvirt on the servers, and add a libvirt VM that Belay adopts.")
     private boolean withLibvirt;
 
-@Option(names = "--links", paramLabel = "N", description = "Lab only: the number of cluster links. With 2, single links fail too. Default: 1.") private int linkCount = 1;
+    @Option(
+            names = "--links",
+            paramLabel = "N",
+            description =
+                    "Lab only: the number of cluster links. With 2, single links fail too. Default: 1.")
+    private int linkCount = 1;
 
     @Option(
             names = "--also",
@@ -227,9 +232,13 @@ public final class ChaosCommand implements Callable<Integer> {
                 (withApplications
                                 || withLibvirt
                                 || clusterChange != LabCluster.ClusterChange.NOTHING
-                                || linkCount != 1 || leaseSeconds.isPresent())
+                                || linkCount != 1
+                                || leaseSeconds.isPresent())
                         && (environment != Environment.LAB || !vms.isEmpty()),
-                "--programs, --libvirt, --also, --links and --lease apply only to the lab"); rejectIf(linkCount != 1 && clusterChange == LabCluster.ClusterChange.UPDATE, "--links cannot be combined with --also update");
+                "--programs, --libvirt, --also, --links and --lease apply only to the lab");
+        rejectIf(
+                linkCount != 1 && clusterChange == LabCluster.ClusterChange.UPDATE,
+                "--links cannot be combined with --also update");
         rejectIf(
                 vms.isEmpty() && !(targetServers.isEmpty() && remoteShellCommand.isEmpty()),
                 "--hit and --reach apply only to your own cluster and require --api");
@@ -264,7 +273,8 @@ public final class ChaosCommand implements Callable<Integer> {
                                     withApplications,
                                     withLibvirt,
                                     clusterChange,
-                                    leaseSeconds.map(Duration::ofSeconds), linkCount),
+                                    leaseSeconds.map(Duration::ofSeconds),
+                                    linkCount),
                             progress);
             case DOCKER -> DockerCluster.start(progress);
         };

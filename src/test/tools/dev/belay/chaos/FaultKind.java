@@ -53,8 +53,12 @@ enum FaultKind {
     UPDATE_NODE("update", Target.ANY_NODE, 1, 3),
     ADD_SERVER("join", Target.ANY_SERVER, 1, 5),
     REMOVE_SERVER("remove", Target.VM_HOST, 1, 5),
-/** This fault and the following ones affect only one of two links. */
-LINK_SILENT("link-silent", Target.ANY_NODE, 2, 10), LINK_ONE_WAY("link-one-way", Target.ANY_NODE, 2, 10), LINK_LOSSY("link-lossy", Target.ANY_NODE, 2, 10), LINK_LARGE("link-large", Target.ANY_NODE, 2, 10), LINK_CARRIER("link-carrier", Target.ANY_NODE, 2, 10);
+    /** This fault and the following ones affect only one of two links. */
+    LINK_SILENT("link-silent", Target.ANY_NODE, 2, 10),
+    LINK_ONE_WAY("link-one-way", Target.ANY_NODE, 2, 10),
+    LINK_LOSSY("link-lossy", Target.ANY_NODE, 2, 10),
+    LINK_LARGE("link-large", Target.ANY_NODE, 2, 10),
+    LINK_CARRIER("link-carrier", Target.ANY_NODE, 2, 10);
 
     enum Target {
         /** The server that runs the VM, or the server to which the VM is replicated. */

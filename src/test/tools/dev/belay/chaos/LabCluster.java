@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import dev.belay.lab.LinkFault;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
@@ -8,6 +7,7 @@ import dev.belay.lab.Lab.Direction;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.LabOptions.ProgressListener;
+import dev.belay.lab.LinkFault;
 import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.LibvirtServer;
@@ -90,7 +90,8 @@ final class LabCluster implements TargetCluster {
             boolean withDebianVm,
             boolean withLibvirt,
             ClusterChange change,
-            Optional<Duration> lease, int linkCount) {
+            Optional<Duration> lease,
+            int linkCount) {
         private String settings() {
             return BASE_SETTINGS
                     + (change == ClusterChange.JOIN ? FIVE_VOTERS_SETTING : "")
@@ -100,7 +101,8 @@ final class LabCluster implements TargetCluster {
         }
     }
 
-    private final Lab lab; private final SingleLinkFaults linkFaults;
+    private final Lab lab;
+    private final SingleLinkFaults linkFaults;
 
     /**
      * The previous release and this build, installed side by side. Present only when testing
@@ -111,7 +113,8 @@ final class LabCluster implements TargetCluster {
     private final List<Guest> guests;
 
     private LabCluster(Lab lab, Optional<Installations> installations, List<Guest> guests) {
-        this.lab = lab; this.linkFaults = new SingleLinkFaults(lab);
+        this.lab = lab;
+        this.linkFaults = new SingleLinkFaults(lab);
         this.installations = installations;
         this.guests = List.copyOf(guests);
     }
@@ -123,7 +126,8 @@ final class LabCluster implements TargetCluster {
                 LabOptions.of(LAB_NAME, layout.serverCount(), 1)
                         .withStartupTimeout(TIMEOUT)
                         .withSettings(layout.settings())
-                        .withFakeClock(true).withLinks(layout.linkCount())
+                        .withFakeClock(true)
+                        .withLinks(layout.linkCount())
                         .withJoining(change == ClusterChange.JOIN)
                         .withProgress(progress)
                         .boundToThisProcess();
@@ -229,7 +233,10 @@ final class LabCluster implements TargetCluster {
             faults.removeAll(
                     Set.of(FaultKind.NODE_HUNG, FaultKind.SWITCH_OUTAGE, FaultKind.DISK_SLOW));
         }
-        if (!lab.hasSecondLink()) { faults.removeIf(kind -> kind.label().startsWith("link-")); } if (!lab.supportsJoining()) {
+        if (!lab.hasSecondLink()) {
+            faults.removeIf(kind -> kind.label().startsWith("link-"));
+        }
+        if (!lab.supportsJoining()) {
             faults.removeAll(Set.of(FaultKind.ADD_SERVER, FaultKind.REMOVE_SERVER));
         }
         return faults;
@@ -331,7 +338,12 @@ final class LabCluster implements TargetCluster {
             }
             case PACKET_LOSS -> failComponent(node, ComponentFault.LINK_LOSSY);
             case CONGESTION -> failComponent(node, ComponentFault.LINK_CONGESTED);
-            case LINK_SILENT -> linkFaults.inject(node, LinkFault.SILENT, Direction.BOTH);case LINK_LOSSY -> linkFaults.inject(node, LinkFault.LOSSY, Direction.BOTH);case LINK_LARGE -> linkFaults.inject(node, LinkFault.LARGE, Direction.BOTH);case LINK_CARRIER -> linkFaults.inject(node, LinkFault.CARRIER, Direction.BOTH);case LINK_ONE_WAY -> linkFaults.inject(node, LinkFault.SILENT, Direction.IN); case SWITCH_OUTAGE -> {
+            case LINK_SILENT -> linkFaults.inject(node, LinkFault.SILENT, Direction.BOTH);
+            case LINK_LOSSY -> linkFaults.inject(node, LinkFault.LOSSY, Direction.BOTH);
+            case LINK_LARGE -> linkFaults.inject(node, LinkFault.LARGE, Direction.BOTH);
+            case LINK_CARRIER -> linkFaults.inject(node, LinkFault.CARRIER, Direction.BOTH);
+            case LINK_ONE_WAY -> linkFaults.inject(node, LinkFault.SILENT, Direction.IN);
+            case SWITCH_OUTAGE -> {
                 lab.powerOffSwitch();
                 yield lab::powerOnSwitch;
             }

@@ -30,7 +30,12 @@ final class ConnectionsSurviveRule implements HistoryRule {
                     "maintained",
                     "update",
                     "remove",
-                    "cut-between", "link-silent", "link-one-way", "link-lossy", "link-large", "link-carrier",
+                    "cut-between",
+                    "link-silent",
+                    "link-one-way",
+                    "link-lossy",
+                    "link-large",
+                    "link-carrier",
                     "wire-slow",
                     "wire-loses");
 

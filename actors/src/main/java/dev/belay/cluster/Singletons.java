@@ -1,8 +1,5 @@
 package dev.belay.cluster;
 
-import dev.belay.decision.capacity.CapacityPolicy;
-import dev.belay.decision.shutdown.ClusterShutdown;
-import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
@@ -16,6 +13,7 @@ import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.BackupPlanStateMachine;
 import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
 import dev.belay.decision.drill.plan.DrillPlanInput;
@@ -28,10 +26,12 @@ import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.ImageStateMachine;
 import dev.belay.decision.image.Images;
+import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipStateMachine;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -117,13 +117,36 @@ public final class Singletons {
                     RevokedSessions::apply,
                     revoked -> revoked.sessions().size() + " revoked sessions");
 
-    public static final Singleton<ClusterLinks.Input, ClusterLinks.Event, ClusterLinks> LINKS = new Singleton<>(SHARED_REGION, "links", ClusterLinks.Event.class, ClusterLinks.NONE, ClusterLinks::decide, ClusterLinks::apply);
+    public static final Singleton<ClusterLinks.Input, ClusterLinks.Event, ClusterLinks> LINKS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "links",
+                    ClusterLinks.Event.class,
+                    ClusterLinks.NONE,
+                    ClusterLinks::decide,
+                    ClusterLinks::apply);
 
-public static final Singleton<ClusterShutdown.Input, ClusterShutdown.Event, ClusterShutdown> SHUTDOWN = new Singleton<>(SHARED_REGION, "shutdown", ClusterShutdown.Event.class, ClusterShutdown.NONE, ClusterShutdown::decide, ClusterShutdown::apply);
+    public static final Singleton<ClusterShutdown.Input, ClusterShutdown.Event, ClusterShutdown>
+            SHUTDOWN =
+                    new Singleton<>(
+                            SHARED_REGION,
+                            "shutdown",
+                            ClusterShutdown.Event.class,
+                            ClusterShutdown.NONE,
+                            ClusterShutdown::decide,
+                            ClusterShutdown::apply);
 
-public static final Singleton<CapacityPolicy.Input, CapacityPolicy.Event, CapacityPolicy> CAPACITY_POLICY = new Singleton<>(SHARED_REGION, "capacity", CapacityPolicy.Event.class, CapacityPolicy.OFF, CapacityPolicy::decide, CapacityPolicy::apply);
+    public static final Singleton<CapacityPolicy.Input, CapacityPolicy.Event, CapacityPolicy>
+            CAPACITY_POLICY =
+                    new Singleton<>(
+                            SHARED_REGION,
+                            "capacity",
+                            CapacityPolicy.Event.class,
+                            CapacityPolicy.OFF,
+                            CapacityPolicy::decide,
+                            CapacityPolicy::apply);
 
-public static final List<Singleton<?, ?, ?>> ALL =
+    public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
                     ACCOUNTS,
@@ -132,7 +155,10 @@ public static final List<Singleton<?, ?, ?>> ALL =
                     DRILL_PLAN,
                     BACKUP_PLANS,
                     BACKUP_LOCKS,
-                    REVOKED_SESSIONS, LINKS, SHUTDOWN, CAPACITY_POLICY);
+                    REVOKED_SESSIONS,
+                    LINKS,
+                    SHUTDOWN,
+                    CAPACITY_POLICY);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

@@ -1,6 +1,5 @@
 package dev.belay.replica;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
@@ -16,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 
 /** Provides access to this server's capabilities, disks, guest consoles and resource usage. */
 public interface ServerInspector {
@@ -125,13 +125,13 @@ public interface ServerInspector {
 
     LoadHistory loadHistory();
 
-/**
- * Probes a guest in the background. A failed check becomes the replica's problem.
- *
- * @param spec the VM's current specification, whose check can change while the guest runs
- * @param isExcused whether the cluster's state would explain a failed probe
- */
-void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused);
+    /**
+     * Probes a guest in the background. A failed check becomes the replica's problem.
+     *
+     * @param spec the VM's current specification, whose check can change while the guest runs
+     * @param isExcused whether the cluster's state would explain a failed probe
+     */
+    void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused);
 
     /** Lists the bridges that VMs can be attached to. */
     CompletionStage<List<String>> bridges();

@@ -252,8 +252,10 @@ public record BackupDirectory(Path path) {
                     .valueStream()
                     .filter(JsonNode::isObject)
                     .forEach(nic -> ((ObjectNode) nic).remove("mac"));
-// A TCP check would probe the original VM.
-if (spec.path("healthCheck").has("port")) { spec.remove("healthCheck"); }
+            // A TCP check would probe the original VM.
+            if (spec.path("healthCheck").has("port")) {
+                spec.remove("healthCheck");
+            }
         }
     }
 

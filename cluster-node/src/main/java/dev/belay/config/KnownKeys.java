@@ -66,7 +66,8 @@ final class KnownKeys {
                 "journal.port",
                 "detour.port",
                 "cluster.join-port",
-                "cluster.link-port", "tunnel.port");
+                "cluster.link-port",
+                "tunnel.port");
         register(SettingType.any(), "tunnel.program");
         register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote", "cluster.power-off");
         register(SettingType.oneOf("3", "5", "0"), "cluster.voters");

@@ -1,11 +1,11 @@
 package dev.belay.http;
 
-import java.util.Optional;
-import org.apache.pekko.http.javadsl.model.HttpRequest;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.Singleton;
+import java.util.Optional;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** The dependencies shared by the request handlers of one HTTP endpoint. */
@@ -35,13 +35,21 @@ public record ApiContext(
         return reader.state(singleton);
     }
 
-/**
- * Sends a caller's request to an entity that exists once per cluster, and returns its new state. The request must be safe to repeat.
- *
- * @param description what the request does, such as "add a link"
- */
-public <I, S> S submit(HttpRequest request, String description, Singleton<I, ?, S> singleton, I input) {
- return replyAwaiter().await(ReplyAwaiter.RequestInfo.idempotent(description, request.getUri().path()),
-   entities.request(singleton, input, Optional.of(Caller.of(request).auditRecord(input))), ReplyAwaiter.asConflict("Nothing was changed."));
-}
+    /**
+     * Sends a caller's request to an entity that exists once per cluster, and returns its new
+     * state. The request must be safe to repeat.
+     *
+     * @param description what the request does, such as "add a link"
+     */
+    public <I, S> S submit(
+            HttpRequest request, String description, Singleton<I, ?, S> singleton, I input) {
+        return replyAwaiter()
+                .await(
+                        ReplyAwaiter.RequestInfo.idempotent(description, request.getUri().path()),
+                        entities.request(
+                                singleton,
+                                input,
+                                Optional.of(Caller.of(request).auditRecord(input))),
+                        ReplyAwaiter.asConflict("Nothing was changed."));
+    }
 }

@@ -75,7 +75,8 @@ final class WebConsoleFiles extends AllDirectives {
                     "ui.js",
                     "upload.js",
                     "vm.js",
-                    "what-if.js", "links.js",
+                    "what-if.js",
+                    "links.js",
                     "words.js");
 
     /** The security policy forbids external resources, inline scripts and framing. */

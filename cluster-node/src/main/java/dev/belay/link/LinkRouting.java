@@ -2,52 +2,89 @@ package dev.belay.link;
 
 import dev.belay.tunnel.SystemTools;
 import java.io.IOException;
-import java.util.regex.Pattern;
-import java.util.List;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Installs the rules that send cluster traffic through the prober's routing table. They outlive the node process. */
+/**
+ * Installs the rules that send cluster traffic through the prober's routing table. They outlive the
+ * node process.
+ */
 record LinkRouting(SystemTools tools, int probePort, int tunnelPort) {
- /** Also the priority of the rule for it. That follows the tunnel's rules, so that no plaintext bypasses the tunnel. */
- private static final int TABLE = 7355;
+    /**
+     * Also the priority of the rule for it. That follows the tunnel's rules, so that no plaintext
+     * bypasses the tunnel.
+     */
+    private static final int TABLE = 7355;
 
- private static final int PROBE_PRIORITY = 7350;
- private static final int TUNNEL_PRIORITY = 7351;
- private static final Pattern PEER_ROUTE = Pattern.compile("(?m)^(\\S+) via (\\S+) .*src (\\S+)");
- private static final Pattern LOCAL_ROUTE = Pattern.compile("(?m)^local (\\S+) dev lo .*metric " + TABLE + "\\b");
+    private static final int PROBE_PRIORITY = 7350;
+    private static final int TUNNEL_PRIORITY = 7351;
+    private static final Pattern PEER_ROUTE =
+            Pattern.compile("(?m)^(\\S+) via (\\S+) .*src (\\S+)");
+    private static final Pattern LOCAL_ROUTE =
+            Pattern.compile("(?m)^local (\\S+) dev lo .*metric " + TABLE + "\\b");
 
- private List<String> rules() {
-  return List.of("pref %d ipproto 17 dport %d lookup main".formatted(PROBE_PRIORITY, probePort),
-    "pref %1$d ipproto 17 sport %2$d dport %2$d lookup %3$d".formatted(TUNNEL_PRIORITY, tunnelPort, TABLE),
-    "pref %1$d lookup %1$d".formatted(TABLE));
- }
+    private List<String> rules() {
+        return List.of(
+                "pref %d ipproto 17 dport %d lookup main".formatted(PROBE_PRIORITY, probePort),
+                "pref %1$d ipproto 17 sport %2$d dport %2$d lookup %3$d"
+                        .formatted(TUNNEL_PRIORITY, tunnelPort, TABLE),
+                "pref %1$d lookup %1$d".formatted(TABLE));
+    }
 
- /** Adds whatever is missing. With {@code protocol kernel}, systemd-networkd leaves it alone. */
- void install(LinkPlan plan) throws IOException {
-  var commands = new ArrayList<>(rules().stream().map("rule add %s protocol kernel"::formatted).toList());
-  // A network manager may remove the node's address while the main link has no carrier.
-  commands.add("route replace " + localRoute(plan.ownAddress()));
-  commands.add("rule show");
-  var output = run(commands);
-  if (!Stream.of(PROBE_PRIORITY, TUNNEL_PRIORITY, TABLE).allMatch(priority -> output.contains(priority + ":"))) {
-   throw new IOException("cannot add routing rules: " + output.lines().findFirst().orElse(""));
-  }
- }
+    /** Adds whatever is missing. With {@code protocol kernel}, systemd-networkd leaves it alone. */
+    void install(LinkPlan plan) throws IOException {
+        var commands =
+                new ArrayList<>(
+                        rules().stream().map("rule add %s protocol kernel"::formatted).toList());
+        // A network manager may remove the node's address while the main link has no carrier.
+        commands.add("route replace " + localRoute(plan.ownAddress()));
+        commands.add("rule show");
+        var output = run(commands);
+        if (!Stream.of(PROBE_PRIORITY, TUNNEL_PRIORITY, TABLE)
+                .allMatch(priority -> output.contains(priority + ":"))) {
+            throw new IOException(
+                    "cannot add routing rules: " + output.lines().findFirst().orElse(""));
+        }
+    }
 
- /** Removes what the plan does not need. Routes that it still has stay, because they may be in use. */
- void removeObsolete(LinkPlan plan) {
-  var commands = new ArrayList<String>();
-  var output = run(List.of("route show table local", "route show table " + TABLE));
-  PEER_ROUTE.matcher(output).results().filter(route -> plan.route(route.group(1), route.group(2)).isEmpty() || !route.group(3).equals(plan.ownAddress()))
-    .forEach(route -> commands.add("route del %s table %d".formatted(route.group(1), TABLE)));
-  LOCAL_ROUTE.matcher(output).results().filter(route -> !route.group(1).equals(plan.ownAddress()))
-    .forEach(route -> commands.add("route del " + localRoute(route.group(1))));
-  if (plan.equals(LinkPlan.NONE)) { rules().forEach(rule -> commands.add("rule del " + rule)); }
-  if (!commands.isEmpty()) { var _ = run(commands); }
- }
+    /**
+     * Removes what the plan does not need. Routes that it still has stay, because they may be in
+     * use.
+     */
+    void removeObsolete(LinkPlan plan) {
+        var commands = new ArrayList<String>();
+        var output = run(List.of("route show table local", "route show table " + TABLE));
+        PEER_ROUTE
+                .matcher(output)
+                .results()
+                .filter(route ->
+                        plan.route(route.group(1), route.group(2)).isEmpty()
+                                || !route.group(3).equals(plan.ownAddress()))
+                .forEach(route ->
+                        commands.add("route del %s table %d".formatted(route.group(1), TABLE)));
+        LOCAL_ROUTE
+                .matcher(output)
+                .results()
+                .filter(route -> !route.group(1).equals(plan.ownAddress()))
+                .forEach(route -> commands.add("route del " + localRoute(route.group(1))));
+        if (plan.equals(LinkPlan.NONE)) {
+            rules().forEach(rule -> commands.add("rule del " + rule));
+        }
+        if (!commands.isEmpty()) {
+            var _ = run(commands);
+        }
+    }
 
- private static String localRoute(String address) { return "local %s/32 dev lo table local metric %d protocol kernel".formatted(address, TABLE); }
+    private static String localRoute(String address) {
+        return "local %s/32 dev lo table local metric %d protocol kernel".formatted(address, TABLE);
+    }
 
- private String run(List<String> commands) { return tools.run(String.join("\n", commands) + "\n", List.of("ip", "-4", "-force", "-batch", "-")).output(); }
+    private String run(List<String> commands) {
+        return tools.run(
+                        String.join("\n", commands) + "\n",
+                        List.of("ip", "-4", "-force", "-batch", "-"))
+                .output();
+    }
 }

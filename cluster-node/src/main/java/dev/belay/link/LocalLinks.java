@@ -1,169 +1,223 @@
 package dev.belay.link;
 
-import dev.belay.decision.link.Subnet;
-import dev.belay.decision.link.LinkReport;
-import java.util.Map;
-import dev.belay.model.ServerName;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.belay.config.NodeSettings;
-import java.io.IOException;
-import org.slf4j.Logger;
-import java.util.List;
-import java.util.OptionalInt;
-import dev.belay.os.TimeMark;
-import dev.belay.tunnel.SystemTools;
-import dev.belay.decision.link.ClusterLinks;
-import java.net.UnknownHostException;
-import org.slf4j.LoggerFactory;
-import java.time.Duration;
-import dev.belay.tunnel.ReversePathFilter;
-import java.nio.file.Path;
-import java.net.Inet4Address;
-import dev.belay.qemu.host.QemuSettings;
-import java.util.Optional;
-import java.net.InetAddress;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.config.NodeSettings;
+import dev.belay.decision.link.ClusterLinks;
+import dev.belay.decision.link.LinkReport;
 import dev.belay.decision.link.LinkReport.LinkPath;
 import dev.belay.decision.link.LinkReport.NicAddress;
+import dev.belay.decision.link.Subnet;
+import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.tunnel.ReversePathFilter;
+import dev.belay.tunnel.SystemTools;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Applies the cluster's links on this node. They are also saved in a file, because a node that boots with a dead main link needs them to reach the cluster log.
+ * Applies the cluster's links on this node. They are also saved in a file, because a node that
+ * boots with a dead main link needs them to reach the cluster log.
  */
 public final class LocalLinks {
- private static final Logger LOG = LoggerFactory.getLogger(LocalLinks.class);
+    private static final Logger LOG = LoggerFactory.getLogger(LocalLinks.class);
 
- /** How often changes to the machine's addresses and routing rules are noticed. */
- private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(10);
+    /** How often changes to the machine's addresses and routing rules are noticed. */
+    private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(10);
 
- private static final int MAX_UNANSWERED_QUERIES = 3;
+    private static final int MAX_UNANSWERED_QUERIES = 3;
 
- private final NodeDirectory nodes;
- private final Path savedFile;
- private final LinkRouting routing;
- private final LinkProber prober;
+    private final NodeDirectory nodes;
+    private final Path savedFile;
+    private final LinkRouting routing;
+    private final LinkProber prober;
 
- /** A host name that stops resolving keeps its last address. */
- private final Map<ServerName, String> nodeAddresses = new ConcurrentHashMap<>();
+    /** A host name that stops resolving keeps its last address. */
+    private final Map<ServerName, String> nodeAddresses = new ConcurrentHashMap<>();
 
- private ClusterLinks links = ClusterLinks.NONE;
- private ClusterLinks savedLinks = ClusterLinks.NONE;
- private TimeMark nextRefresh = TimeMark.now();
- private int unansweredQueries;
- private boolean isTornDown;
- private LinkPlan plan = LinkPlan.NONE;
- private volatile List<NicAddress> nics = List.of();
- private volatile List<LinkPath> paths = List.of();
- private volatile String problem = "";
+    private ClusterLinks links = ClusterLinks.NONE;
+    private ClusterLinks savedLinks = ClusterLinks.NONE;
+    private TimeMark nextRefresh = TimeMark.now();
+    private int unansweredQueries;
+    private boolean isTornDown;
+    private LinkPlan plan = LinkPlan.NONE;
+    private volatile List<NicAddress> nics = List.of();
+    private volatile List<LinkPath> paths = List.of();
+    private volatile String problem = "";
 
- public LocalLinks(NodeSettings settings, SystemTools tools) {
-  int port = settings.intValue("cluster.link-port");
-  nodes = settings.nodeDirectory();
-  savedFile = settings.dataDir().resolve("links");
-  routing = new LinkRouting(tools, port, settings.intValue("tunnel.port"));
-  prober = new LinkProber(QemuSettings.findProgram(settings.stringValue("qemu.leash"), "belay-leash").resolveSibling("belay-links"), settings.runDir(), port);
- }
+    public LocalLinks(NodeSettings settings, SystemTools tools) {
+        int port = settings.intValue("cluster.link-port");
+        nodes = settings.nodeDirectory();
+        savedFile = settings.dataDir().resolve("links");
+        routing = new LinkRouting(tools, port, settings.intValue("tunnel.port"));
+        prober =
+                new LinkProber(
+                        QemuSettings.findProgram(settings.stringValue("qemu.leash"), "belay-leash")
+                                .resolveSibling("belay-links"),
+                        settings.runDir(),
+                        port);
+    }
 
- /** Applies the saved links. A failure does not keep the node from starting. */
- public synchronized void start() {
-  try {
-   savedLinks = SavedLinks.read(savedFile);
-   links = savedLinks;
-  } catch (IOException e) {
-   LOG.error("using only the main link until the cluster log is available: {}", e.getMessage());
-  }
-  // After a restart of the process, everything is still in place, and the lease is more urgent.
-  if (!prober.isRunning(currentPlan())) { reconcile(); }
- }
+    /** Applies the saved links. A failure does not keep the node from starting. */
+    public synchronized void start() {
+        try {
+            savedLinks = SavedLinks.read(savedFile);
+            links = savedLinks;
+        } catch (IOException e) {
+            LOG.error(
+                    "using only the main link until the cluster log is available: {}",
+                    e.getMessage());
+        }
+        // After a restart of the process, everything is still in place, and the lease is more
+        // urgent.
+        if (!prober.isRunning(currentPlan())) {
+            reconcile();
+        }
+    }
 
- public synchronized void setLinks(ClusterLinks newLinks) {
-  if (!isTornDown && !newLinks.equals(links)) {
-   links = newLinks;
-   nextRefresh = TimeMark.now();
-  }
- }
+    public synchronized void setLinks(ClusterLinks newLinks) {
+        if (!isTornDown && !newLinks.equals(links)) {
+            links = newLinks;
+            nextRefresh = TimeMark.now();
+        }
+    }
 
- /** Stops using the links for good, because this node was removed from the cluster. */
- public synchronized void tearDown() {
-  setLinks(ClusterLinks.NONE);
-  isTornDown = true;
-  reconcile();
- }
+    /** Stops using the links for good, because this node was removed from the cluster. */
+    public synchronized void tearDown() {
+        setLinks(ClusterLinks.NONE);
+        isTornDown = true;
+        reconcile();
+    }
 
- /** Repairs any deviation from the links, and reads their state. Call this every second. */
- public synchronized void reconcile() {
-  try {
-   apply(currentPlan());
-   readStatus();
-   if (!links.equals(savedLinks)) {
-    SavedLinks.write(savedFile, links);
-    savedLinks = links;
-   }
-   problem = "";
-  } catch (IOException e) {
-   if (problem.isEmpty()) { LOG.error("cannot set up the cluster links; will retry: {}", e.getMessage()); }
-   paths = List.of();
-   problem = "Setting up the links failed: %s.".formatted(e.getMessage());
-  }
- }
+    /** Repairs any deviation from the links, and reads their state. Call this every second. */
+    public synchronized void reconcile() {
+        try {
+            apply(currentPlan());
+            readStatus();
+            if (!links.equals(savedLinks)) {
+                SavedLinks.write(savedFile, links);
+                savedLinks = links;
+            }
+            problem = "";
+        } catch (IOException e) {
+            if (problem.isEmpty()) {
+                LOG.error("cannot set up the cluster links; will retry: {}", e.getMessage());
+            }
+            paths = List.of();
+            problem = "Setting up the links failed: %s.".formatted(e.getMessage());
+        }
+    }
 
- private LinkPlan currentPlan() {
-  if (links.links().isEmpty()) { return LinkPlan.NONE; }
-  nodeAddresses.keySet().removeIf(name -> nodes.node(name).isEmpty());
-  nodes.nodes().forEach(this::resolve);
-  return LinkPlan.of(links, nodes.self(), nodeAddresses);
- }
+    private LinkPlan currentPlan() {
+        if (links.links().isEmpty()) {
+            return LinkPlan.NONE;
+        }
+        nodeAddresses.keySet().removeIf(name -> nodes.node(name).isEmpty());
+        nodes.nodes().forEach(this::resolve);
+        return LinkPlan.of(links, nodes.self(), nodeAddresses);
+    }
 
- private void resolve(NodeDirectory.Node node) {
-  try {
-   if (InetAddress.getByName(node.address()) instanceof Inet4Address address) { nodeAddresses.put(node.name(), address.getHostAddress()); }
-  } catch (UnknownHostException e) { LOG.debug("cannot resolve {}", node.address(), e); }
- }
+    private void resolve(NodeDirectory.Node node) {
+        try {
+            if (InetAddress.getByName(node.address()) instanceof Inet4Address address) {
+                nodeAddresses.put(node.name(), address.getHostAddress());
+            }
+        } catch (UnknownHostException e) {
+            LOG.debug("cannot resolve {}", node.address(), e);
+        }
+    }
 
- private void apply(LinkPlan newPlan) throws IOException {
-  boolean isNeeded = !newPlan.equals(LinkPlan.NONE);
-  if (!links.links().isEmpty() && (nextRefresh.hasPassed() || !newPlan.equals(plan))) {
-   nics = LocalNics.list();
-   if (isNeeded) {
-    routing.install(newPlan);
-    ReversePathFilter.loosen(nics.stream().filter(nic -> isOnAddedLink(nic) || nic.address().equals(newPlan.ownAddress())).map(NicAddress::device).toList());
-   }
-   nextRefresh = TimeMark.after(REFRESH_INTERVAL);
-  }
-  boolean mustReplaceProber = isNeeded ? !prober.isRunning(newPlan) : (prober.wasStarted() || !plan.equals(newPlan));
-  plan = newPlan;
-  if (mustReplaceProber) {
-   prober.stop();
-   routing.removeObsolete(newPlan);
-   if (isNeeded) { prober.start(newPlan); }
-  }
- }
+    private void apply(LinkPlan newPlan) throws IOException {
+        boolean isNeeded = !newPlan.equals(LinkPlan.NONE);
+        if (!links.links().isEmpty() && (nextRefresh.hasPassed() || !newPlan.equals(plan))) {
+            nics = LocalNics.list();
+            if (isNeeded) {
+                routing.install(newPlan);
+                ReversePathFilter.loosen(
+                        nics.stream()
+                                .filter(nic ->
+                                        isOnAddedLink(nic)
+                                                || nic.address().equals(newPlan.ownAddress()))
+                                .map(NicAddress::device)
+                                .toList());
+            }
+            nextRefresh = TimeMark.after(REFRESH_INTERVAL);
+        }
+        boolean mustReplaceProber =
+                isNeeded
+                        ? !prober.isRunning(newPlan)
+                        : (prober.wasStarted() || !plan.equals(newPlan));
+        plan = newPlan;
+        if (mustReplaceProber) {
+            prober.stop();
+            routing.removeObsolete(newPlan);
+            if (isNeeded) {
+                prober.start(newPlan);
+            }
+        }
+    }
 
- private boolean isOnAddedLink(NicAddress nic) { return links.links().stream().anyMatch(link -> link.network().contains(nic.address())); }
+    private boolean isOnAddedLink(NicAddress nic) {
+        return links.links().stream().anyMatch(link -> link.network().contains(nic.address()));
+    }
 
- private void readStatus() throws IOException {
-  var status = plan.equals(LinkPlan.NONE) ? Optional.of("") : prober.queryStatus();
-  if (status.isPresent()) {
-   unansweredQueries = 0;
-   var newPaths = LinkProber.parseStatus(status.get(), nodes.self(), plan);
-   newPaths.stream().filter(path -> path.inUse() && !wasInUse(path)).forEach(path -> LOG.info("traffic to {} uses the link {}", path.to(), path.link()));
-   paths = newPaths;
-  } else if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) {
-   prober.stop();
-   throw new IOException("the link prober does not answer");
-  }
- }
+    private void readStatus() throws IOException {
+        var status = plan.equals(LinkPlan.NONE) ? Optional.of("") : prober.queryStatus();
+        if (status.isPresent()) {
+            unansweredQueries = 0;
+            var newPaths = LinkProber.parseStatus(status.get(), nodes.self(), plan);
+            newPaths.stream()
+                    .filter(path -> path.inUse() && !wasInUse(path))
+                    .forEach(path ->
+                            LOG.info("traffic to {} uses the link {}", path.to(), path.link()));
+            paths = newPaths;
+        } else if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) {
+            prober.stop();
+            throw new IOException("the link prober does not answer");
+        }
+    }
 
- private boolean wasInUse(LinkPath path) { return paths.stream().anyMatch(old -> old.inUse() && old.to().equals(path.to()) && old.link().equals(path.link())); }
+    private boolean wasInUse(LinkPath path) {
+        return paths.stream()
+                .anyMatch(old ->
+                        old.inUse()
+                                && old.to().equals(path.to())
+                                && old.link().equals(path.link()));
+    }
 
- /** Returns the smallest MTU of the added links, or empty if this node has none. */
- public synchronized OptionalInt smallestMtu() { return nics.stream().filter(this::isOnAddedLink).mapToInt(NicAddress::mtu).min(); }
+    /** Returns the smallest MTU of the added links, or empty if this node has none. */
+    public synchronized OptionalInt smallestMtu() {
+        return nics.stream().filter(this::isOnAddedLink).mapToInt(NicAddress::mtu).min();
+    }
 
- /** Returns this machine's address in a subnet, as of the last few seconds. */
- public Optional<String> addressIn(Subnet subnet) { return nics.stream().map(NicAddress::address).filter(subnet::contains).findFirst(); }
+    /** Returns this machine's address in a subnet, as of the last few seconds. */
+    public Optional<String> addressIn(Subnet subnet) {
+        return nics.stream().map(NicAddress::address).filter(subnet::contains).findFirst();
+    }
 
- public LinkReport report() {
-  resolve(nodes.selfNode());
-  try { nics = LocalNics.list(); } catch (IOException e) { LOG.debug("reporting the previous addresses", e); }
-  return new LinkReport(nodes.self().value(), nodeAddresses.getOrDefault(nodes.self(), ""), nics, paths, problem);
- }
+    public LinkReport report() {
+        resolve(nodes.selfNode());
+        try {
+            nics = LocalNics.list();
+        } catch (IOException e) {
+            LOG.debug("reporting the previous addresses", e);
+        }
+        return new LinkReport(
+                nodes.self().value(),
+                nodeAddresses.getOrDefault(nodes.self(), ""),
+                nics,
+                paths,
+                problem);
+    }
 }

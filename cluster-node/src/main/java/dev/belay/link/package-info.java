@@ -1,4 +1,7 @@
-/** This node's side of redundant cluster links: its routing rules, and the process that probes the links. */
+/**
+ * This node's side of redundant cluster links: its routing rules, and the process that probes the
+ * links.
+ */
 @NullMarked
 package dev.belay.link;
 

@@ -1,9 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.feature.shutdown.ShutdownFeature;
-import dev.belay.feature.vm.GuestHealthTask;
-import dev.belay.feature.link.LinkFeature;
-import dev.belay.link.LocalLinks;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.config.Manual;
@@ -22,15 +18,19 @@ import dev.belay.feature.drill.DrillRunner;
 import dev.belay.feature.encryption.EncryptionFeature;
 import dev.belay.feature.image.ImageFeature;
 import dev.belay.feature.importing.ImportFeature;
+import dev.belay.feature.link.LinkFeature;
 import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.server.ServerFeature;
+import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.UpgradeFeature;
+import dev.belay.feature.vm.GuestHealthTask;
 import dev.belay.feature.vm.VmFeature;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;
 import dev.belay.importer.disk.ImportStagingArea;
+import dev.belay.link.LocalLinks;
 import dev.belay.os.PeriodicTask;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.tunnel.Tunnel;
@@ -66,7 +66,8 @@ final class Features {
     record Dependencies(
             JournalFeed feed,
             Optional<LeaseRenewer> leaseRenewer,
-            Tunnel tunnel, LocalLinks links,
+            Tunnel tunnel,
+            LocalLinks links,
             DrillRunner.DrillActorGateway drills,
             Optional<BulkQueue> bulkQueue,
             Consumer<Boolean> accountsListener,
@@ -105,7 +106,8 @@ final class Features {
                         node, dependencies.restartNode(), dependencies.leaveCluster()));
         addAndStart(AccessFeature.of(node, accountCache));
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
-        addAndStart(LinkFeature.of(node, dependencies.links(), dependencies.tunnel())); addAndStart(ImageFeature.of(node));
+        addAndStart(LinkFeature.of(node, dependencies.links(), dependencies.tunnel()));
+        addAndStart(ImageFeature.of(node));
         addAndStart(new Feature(VmFeature::resources, GuestHealthTask.of(node)));
         var stagingArea =
                 dependencies
@@ -116,7 +118,8 @@ final class Features {
         addAndStart(ServerFeature.of(node));
         addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
         addAndStart(DrillFeature.of(node, dependencies.drills()));
-        addAndStart(BackupFeature.of(node)); addAndStart(ShutdownFeature.of(node));
+        addAndStart(BackupFeature.of(node));
+        addAndStart(ShutdownFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
         addAndStart(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
         var endpoint =

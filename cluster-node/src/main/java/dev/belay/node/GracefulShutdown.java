@@ -1,12 +1,12 @@
 package dev.belay.node;
 
-import dev.belay.cluster.Singletons;
-import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
@@ -68,7 +68,8 @@ final class GracefulShutdown {
     private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(40);
     private static final Duration VM_STOP_TIMEOUT = Duration.ofSeconds(45);
 
-    private static final Duration SIGN_OFF_TIMEOUT = Duration.ofSeconds(10); private static final Duration DISK_FLUSH_TIMEOUT = Duration.ofSeconds(15);
+    private static final Duration SIGN_OFF_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration DISK_FLUSH_TIMEOUT = Duration.ofSeconds(15);
 
     /** The limit for the whole shutdown, excluding {@link #extraMigrationTime}. */
     private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(220);
@@ -133,7 +134,8 @@ final class GracefulShutdown {
      * Registers a witness's shutdown task. A witness runs no VMs, but the servers may need its Raft
      * vote until their VMs have stopped.
      */
-    static void registerForWitness(ActorSystem<?> system, ClusterModel model, VoterShutdownDelay voterShutdownDelay) {
+    static void registerForWitness(
+            ActorSystem<?> system, ClusterModel model, VoterShutdownDelay voterShutdownDelay) {
         runOnMachineShutdown(
                 system,
                 () -> {
@@ -192,10 +194,13 @@ final class GracefulShutdown {
     }
 
     /** Returns whether a server still has to stop VMs or, in a cluster shutdown, to sign off. */
-static boolean needsQuorum(ClusterModel model, ServerName server) {
-return model.mayBeRunningVms(server) || (isClusterShuttingDown(model) && model.server(server).flatMap(ServerState::asLive).isPresent()); }
+    static boolean needsQuorum(ClusterModel model, ServerName server) {
+        return model.mayBeRunningVms(server)
+                || (isClusterShuttingDown(model)
+                        && model.server(server).flatMap(ServerState::asLive).isPresent());
+    }
 
-private void shutDownServer() {
+    private void shutDownServer() {
         LOG.warn("system is shutting down; evacuating VMs");
         var start = TimeMark.now();
         Thread.ofVirtual().name("release-disk-jobs").start(this::reportDiskJobsAsFinished);
@@ -207,7 +212,8 @@ private void shutDownServer() {
         }
         wiring.tellServerActor(self, new ServerNode.Leave());
         boolean allVmsStopped =
-                Await.until(limitOnBattery(model, VM_STOP_TIMEOUT),
+                Await.until(
+                        limitOnBattery(model, VM_STOP_TIMEOUT),
                         POLL_MILLIS,
                         () -> serverState() instanceof ServerState.Fenced);
         LOG.info(
@@ -225,7 +231,9 @@ private void shutDownServer() {
             deleteMarker();
         }
         waitWhileVoteNeeded(
-                voterShutdownDelay, limitOnBattery(model, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed())));
+                voterShutdownDelay,
+                limitOnBattery(
+                        model, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed())));
     }
 
     /**
@@ -346,12 +354,21 @@ private void shutDownServer() {
                 : Optional.of(List.of());
     }
 
-    private static boolean isClusterShuttingDown(ClusterModel model) { return model.state(Singletons.SHUTDOWN).keepsVmsStopped(); }
+    private static boolean isClusterShuttingDown(ClusterModel model) {
+        return model.state(Singletons.SHUTDOWN).keepsVmsStopped();
+    }
 
-/** Shortens a wait once a cluster shutdown has stopped the VMs, because the battery is running out. */
-private static Duration limitOnBattery(ClusterModel model, Duration timeout) { return model.state(Singletons.SHUTDOWN).phase() == ClusterShutdown.Phase.POWERING_OFF ? SIGN_OFF_TIMEOUT : timeout; }
+    /**
+     * Shortens a wait once a cluster shutdown has stopped the VMs, because the battery is running
+     * out.
+     */
+    private static Duration limitOnBattery(ClusterModel model, Duration timeout) {
+        return model.state(Singletons.SHUTDOWN).phase() == ClusterShutdown.Phase.POWERING_OFF
+                ? SIGN_OFF_TIMEOUT
+                : timeout;
+    }
 
-private ServerState serverState() {
+    private ServerState serverState() {
         return model.server(self).orElseGet(ServerState.Unknown::new);
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.link.LocalLinks;
 import static java.util.stream.Collectors.toMap;
 
 import dev.belay.cluster.ClusterModel;
@@ -32,6 +31,7 @@ import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.fencing.FenceAgentProgram;
 import dev.belay.fencing.FenceAgentReport;
 import dev.belay.http.TaskRegistry;
+import dev.belay.link.LocalLinks;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ReplicaId;
@@ -133,8 +133,8 @@ public final class RunningNode {
         DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
         DataDirectory.requireCurrentMembers(settings);
         var links = new LocalLinks(settings, LocalTunnel::runCommand);
-links.start();
-// Encryption must be set up before anything is sent to other nodes.
+        links.start();
+        // Encryption must be set up before anything is sent to other nodes.
         var tunnel = LocalTunnel.start(settings);
         // Renew the lease through other nodes until the local journal is up. The journal starts so
         // slowly that the lease could otherwise expire.
@@ -172,7 +172,13 @@ links.start();
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
         var node =
                 startActors(
-                        settings, journal, serverServices, disarmCountdown, livenessPort, tunnel, links);
+                        settings,
+                        journal,
+                        serverServices,
+                        disarmCountdown,
+                        livenessPort,
+                        tunnel,
+                        links);
         ProcessExit.flushLogOnShutdownAfter(node.system.getWhenTerminated());
         livenessPort.setRemovalListener(uid ->
                 QuickSplitBrainResolver.onMemberRemoved(Adapter.toClassic(node.system), uid));
@@ -396,7 +402,8 @@ links.start();
             Optional<ServerServices> serverServices,
             DisarmCountdown disarmCountdown,
             LivenessPort livenessPort,
-            Tunnel tunnel, LocalLinks links) {
+            Tunnel tunnel,
+            LocalLinks links) {
         var actorsStarted = new CompletableFuture<NodeGuardian.Actors>();
         var tasks = new CopyOnWriteArrayList<PeriodicTask>();
         Consumer<PeriodicTask> taskStarter =
@@ -565,7 +572,8 @@ links.start();
                 new Features.Dependencies(
                         feed,
                         leaseRenewer,
-                        tunnel, links,
+                        tunnel,
+                        links,
                         wiring.drillActorGateway(),
                         serverServices.map(ServerServices::bulkQueue),
                         accountsListener,
@@ -579,11 +587,18 @@ links.start();
 
     /** Reports that this removed node no longer runs any VMs, and then exits. */
     private static void exitAfterRemoval(
-            NodeSettings settings, ClusterModel model, Wiring wiring, Tunnel tunnel, LocalLinks links) {
+            NodeSettings settings,
+            ClusterModel model,
+            Wiring wiring,
+            Tunnel tunnel,
+            LocalLinks links) {
         LOG.warn("this node was removed from the cluster; exiting");
         // Tear down the tunnel in a hook, because the journal may also detect the removal and halt
         // the process first.
-        ProcessExit.setHaltHook(() -> { tunnel.tearDown(); links.tearDown(); });
+        ProcessExit.setHaltHook(() -> {
+            tunnel.tearDown();
+            links.tearDown();
+        });
         var self = settings.self().name();
         wiring.tellServerActor(self, new ServerNode.Leave());
         Await.until(LEAVE_TIMEOUT, () -> model.server(self).flatMap(ServerState::asLive).isEmpty());

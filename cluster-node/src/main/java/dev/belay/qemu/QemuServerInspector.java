@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
@@ -45,6 +44,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -375,5 +375,9 @@ final class QemuServerInspector implements ServerInspector {
         return backupLauncher.isBusy(vm);
     }
 
-@Override public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) { findActiveReplica(spec.name()).ifPresent(replica -> replica.health().probeAsync(spec, isExcused)); }
+    @Override
+    public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) {
+        findActiveReplica(spec.name())
+                .ifPresent(replica -> replica.health().probeAsync(spec, isExcused));
+    }
 }

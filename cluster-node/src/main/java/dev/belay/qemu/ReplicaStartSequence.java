@@ -235,7 +235,8 @@ final class ReplicaStartSequence {
         diskFiles.markInUse(replicaId);
         replica.saveManifest(replica.manifest().toRunning());
         replica.onGuestStarting();
-        replica.health().onColdStart(); guestMayHaveRun = true;
+        replica.health().onColdStart();
+        guestMayHaveRun = true;
         Await.result(qmp.execute("cont", GUEST_RESUME_TIMEOUT));
         if (!replica.markRunning()) {
             throw processes.earlyExitError("QEMU", Role.QEMU);

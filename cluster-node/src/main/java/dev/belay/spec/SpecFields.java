@@ -90,7 +90,8 @@ public final class SpecFields {
                         .put("slot", device.slotIn(spec));
             }
         }
-        for (var name : List.of("description", "tags", "after", "adopted", "bootOrder", "healthCheck")) {
+        for (var name :
+                List.of("description", "tags", "after", "adopted", "bootOrder", "healthCheck")) {
             if (!fields.path(name).isTextual() && fields.path(name).isEmpty()) {
                 fields.remove(name);
             }
@@ -98,7 +99,10 @@ public final class SpecFields {
         if (spec.placement().antiAffinityGroup().isEmpty()) {
             fields.withObjectProperty("placement").remove("apart");
         }
-        if (fields.get("healthCheck") instanceof ObjectNode check) { check.properties().removeIf(field -> field.getValue().isNull()); } if (spec.vapic().isEmpty()) {
+        if (fields.get("healthCheck") instanceof ObjectNode check) {
+            check.properties().removeIf(field -> field.getValue().isNull());
+        }
+        if (spec.vapic().isEmpty()) {
             fields.remove("vapic");
         }
         for (var flag : FLAGS_OMITTED_WHEN_FALSE) {

@@ -89,7 +89,10 @@ public final class SpecReader {
 
     static SpecParser.Result read(JsonNode node) {
         var reader = new SpecReader(node);
-        var spec = reader.readSpec(); if (reader.errors.isEmpty()) { HealthCheckSection.validate(spec).ifPresent(reader.errors::add); }
+        var spec = reader.readSpec();
+        if (reader.errors.isEmpty()) {
+            HealthCheckSection.validate(spec).ifPresent(reader.errors::add);
+        }
         return reader.errors.isEmpty()
                 ? new SpecParser.Parsed(spec)
                 : new SpecParser.InvalidFields(reader.errors);
@@ -136,7 +139,8 @@ public final class SpecReader {
         var description = VmMetadataReader.readDescription(vmFields);
         var tags = VmMetadataReader.readTags(vmFields);
         var startAfter = VmMetadataReader.readStartDependencies(vmFields);
-        var bootOrder = DeviceReader.readBootOrder(vmFields); var healthCheck = HealthCheckSection.read(vmFields);
+        var bootOrder = DeviceReader.readBootOrder(vmFields);
+        var healthCheck = HealthCheckSection.read(vmFields);
         vmFields.rejectUnknownFields(isApiOutput ? API_OUTPUT_FIELDS : Set.of());
         return VmSpec.of(name, memoryMiB)
                 .withCpus(cpus)
@@ -148,7 +152,8 @@ public final class SpecReader {
                 .withStartAfter(startAfter)
                 .withNics(nics)
                 .withSlots(deviceReader.slots())
-                .withBootOrder(bootOrder).withHealthCheck(healthCheck)
+                .withBootOrder(bootOrder)
+                .withHealthCheck(healthCheck)
                 .withLevel(level)
                 .withPlacement(placement)
                 .withPriority(priority)

@@ -1,6 +1,5 @@
 package dev.belay.tunnel;
 
-import java.util.OptionalInt;
 import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
@@ -14,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -202,10 +202,16 @@ public final class Tunnel {
         }
     }
 
-    /** Sets the smallest MTU of the added cluster links, or empty if there is only the main link. */
-public synchronized void setAddedLinkMtu(OptionalInt mtu) { if (device.updateAddedLinkMtu(mtu) && isPlanApplied) { applyPlan(); } }
+    /**
+     * Sets the smallest MTU of the added cluster links, or empty if there is only the main link.
+     */
+    public synchronized void setAddedLinkMtu(OptionalInt mtu) {
+        if (device.updateAddedLinkMtu(mtu) && isPlanApplied) {
+            applyPlan();
+        }
+    }
 
-private void updateFirewall() {
+    private void updateFirewall() {
         if (plan.portsClosed() && !plan.isBootstrap()) {
             firewall.closePorts();
         } else {

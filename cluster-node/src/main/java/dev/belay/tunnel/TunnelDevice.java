@@ -1,6 +1,5 @@
 package dev.belay.tunnel;
 
-import java.util.OptionalInt;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -14,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -32,7 +32,6 @@ final class TunnelDevice {
 
     private static final Logger LOG = LoggerFactory.getLogger(TunnelDevice.class);
     private static final Path NICS_DIR = Path.of("/sys/class/net");
-    
 
     private static final int MAX_OVERHEAD_BYTES = 80;
 
@@ -93,9 +92,8 @@ final class TunnelDevice {
     private List<DirectRoute> appliedDirectRoutes = List.of();
     private int appliedMtu;
 
-/** The smallest MTU of the added cluster links; empty if there is only the main link. */
-private OptionalInt addedLinkMtu = OptionalInt.empty();
-
+    /** The smallest MTU of the added cluster links; empty if there is only the main link. */
+    private OptionalInt addedLinkMtu = OptionalInt.empty();
 
     /**
      * Creates the object without changing any kernel state.
@@ -146,13 +144,21 @@ private OptionalInt addedLinkMtu = OptionalInt.empty();
     }
 
     private int tunnelMtu() {
-        int mainMtu = appliedDirectRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU);
-return Math.min(mainMtu, addedLinkMtu.orElse(mainMtu)) - MAX_OVERHEAD_BYTES; }
+        int mainMtu =
+                appliedDirectRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU);
+        return Math.min(mainMtu, addedLinkMtu.orElse(mainMtu)) - MAX_OVERHEAD_BYTES;
+    }
 
-/** Returns whether the value has changed, in which case {@link #configure} must be called again. */
-boolean updateAddedLinkMtu(OptionalInt mtu) { boolean hasChanged = !mtu.equals(addedLinkMtu); addedLinkMtu = mtu; return hasChanged; }
+    /**
+     * Returns whether the value has changed, in which case {@link #configure} must be called again.
+     */
+    boolean updateAddedLinkMtu(OptionalInt mtu) {
+        boolean hasChanged = !mtu.equals(addedLinkMtu);
+        addedLinkMtu = mtu;
+        return hasChanged;
+    }
 
-/** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
+    /** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
     boolean hasStaleMtu() {
         return tunnelMtu() != appliedMtu;
     }
@@ -227,11 +233,12 @@ boolean updateAddedLinkMtu(OptionalInt mtu) { boolean hasChanged = !mtu.equals(a
     /** Returns the direct routes by peer address, omitting peers that currently have none. */
     private Map<String, DirectRoute> findDirectRoutes(List<TunnelPeer> peers) {
         var directRoutes = new HashMap<String, DirectRoute>();
-// The join port always uses the main link.
+        // The join port always uses the main link.
         var queries =
                 peers.stream()
                         .map(peer ->
-                                "route get %s ipproto 6 dport %d\n".formatted(peer.address(), joinPort))
+                                "route get %s ipproto 6 dport %d\n"
+                                        .formatted(peer.address(), joinPort))
                         .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         ROUTE.matcher(output)
@@ -301,9 +308,11 @@ boolean updateAddedLinkMtu(OptionalInt mtu) { boolean hasChanged = !mtu.equals(a
                                 .formatted(
                                         peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
             } else if (addedLinkMtu.isPresent()) {
-// Leave the choice of a link to the next routing rule.
-routes.append("route replace throw %s/32 table %d %s\n".formatted(peer.address(), PEER_TABLE, KERNEL_PROTOCOL));
-} else if (directRoute.isPresent()) {
+                // Leave the choice of a link to the next routing rule.
+                routes.append(
+                        "route replace throw %s/32 table %d %s\n"
+                                .formatted(peer.address(), PEER_TABLE, KERNEL_PROTOCOL));
+            } else if (directRoute.isPresent()) {
                 // Give the direct route the tunnel's MTU too. Otherwise, larger packets that are in
                 // flight when the route switches to the tunnel would be lost, and retransmitting
                 // them would take 0.2 s.
@@ -425,7 +434,8 @@ routes.append("route replace throw %s/32 table %d %s\n".formatted(peer.address()
         var devices = new ArrayList<>(nics);
         devices.add(NAME);
         try {
-            ReversePathFilter.loosen(devices);} catch (IOException e) {
+            ReversePathFilter.loosen(devices);
+        } catch (IOException e) {
             LOG.warn(
                     "cannot relax strict reverse path filtering ({}); this node may drop tunnel traffic until all nodes use the tunnel",
                     e.getMessage());

@@ -1,9 +1,5 @@
 package dev.belay.http;
 
-import dev.belay.feature.shutdown.ShutdownFeature;
-import dev.belay.decision.link.LinkReport;
-import dev.belay.feature.link.LinkFeature;
-import dev.belay.decision.link.LinkSurvey;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -42,6 +38,8 @@ import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.link.LinkReport;
+import dev.belay.decision.link.LinkSurvey;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipInput;
@@ -76,9 +74,11 @@ import dev.belay.feature.encryption.EncryptionFeature;
 import dev.belay.feature.image.ImageFeature;
 import dev.belay.feature.image.ImageTransfer;
 import dev.belay.feature.importing.ImportFeature;
+import dev.belay.feature.link.LinkFeature;
 import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.membership.MembershipResource;
 import dev.belay.feature.server.ServerFeature;
+import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.feature.status.MetricsResource;
 import dev.belay.feature.status.StatusFeature;
@@ -949,7 +949,9 @@ public final class FakeCluster
                                 backupHistory,
                                 new SnapshotRecorder(this, this, backupHistory.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
-                        EncryptionFeature.resources(api), ShutdownFeature.resources(api), LinkFeature.resources(api, this::surveyLinks),
+                        EncryptionFeature.resources(api),
+                        ShutdownFeature.resources(api),
+                        LinkFeature.resources(api, this::surveyLinks),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage, imageTransfer),
                         ImportFeature.resources(api, importStagingArea),
@@ -1024,14 +1026,22 @@ public final class FakeCluster
                 ((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
     }
 
-/** Each node has an address in 10.0.0.0/24, which is the main link, and one in 10.1.0.0/24. */
-private LinkSurvey surveyLinks() {
- var names = nodes().stream().map(NodeInfo::name).toList();
- var reports = new ArrayList<LinkReport>();
- for (var name : names) {
-  int host = reports.size() + 1;
-  reports.add(new LinkReport(name.value(), "10.0.0." + host, List.of(new LinkReport.NicAddress("eth0", "10.0.0." + host, 24, 1500), new LinkReport.NicAddress("eth1", "10.1.0." + host, 24, 1500)), List.of(), ""));
- }
- return new LinkSurvey(state(Singletons.LINKS), names, reports);
-}
+    /** Each node has an address in 10.0.0.0/24, which is the main link, and one in 10.1.0.0/24. */
+    private LinkSurvey surveyLinks() {
+        var names = nodes().stream().map(NodeInfo::name).toList();
+        var reports = new ArrayList<LinkReport>();
+        for (var name : names) {
+            int host = reports.size() + 1;
+            reports.add(
+                    new LinkReport(
+                            name.value(),
+                            "10.0.0." + host,
+                            List.of(
+                                    new LinkReport.NicAddress("eth0", "10.0.0." + host, 24, 1500),
+                                    new LinkReport.NicAddress("eth1", "10.1.0." + host, 24, 1500)),
+                            List.of(),
+                            ""));
+        }
+        return new LinkSurvey(state(Singletons.LINKS), names, reports);
+    }
 }

@@ -84,7 +84,8 @@ public final class Demo implements Callable<Integer> {
         try {
             var options =
                     LabOptions.of(labName, 2, 1)
-                            .withSettings(settings).withLinks(2)
+                            .withSettings(settings)
+                            .withLinks(2)
                             .withKeepFailedLab(keepLab)
                             .withProgress(this::print);
             runScenarios(Lab.up(keepLab ? options : options.boundToThisProcess()));
@@ -210,7 +211,8 @@ public final class Demo implements Callable<Integer> {
         }
         lab.awaitReady(GUEST_TIMEOUT);
         lab.delete("/api/v1/vms/" + VM + "?force=true");
-        var twin = new LockstepDemo(lab, this::print).run(); new CableDemo(lab, this::print).run(twin);
+        var twin = new LockstepDemo(lab, this::print).run();
+        new CableDemo(lab, this::print).run(twin);
         if (lab.hasDedicatedDisks()) {
             new DiskFailureDemo(lab, this::print).run();
         }

@@ -139,16 +139,40 @@ final class FaultCommands {
                 description = "Only drop traffic between the node and this peer.")
         private Optional<String> peer = Optional.empty();
 
-        @Option(names = "--link", paramLabel = "N", description = "Only cut link 1 or 2 (see up --links).") private Optional<Integer> link = Optional.empty();
+        @Option(
+                names = "--link",
+                paramLabel = "N",
+                description = "Only cut link 1 or 2 (see up --links).")
+        private Optional<Integer> link = Optional.empty();
 
-@Option(names = "--how", paramLabel = "MODE", converter = LabConverters.LinkFaultConverter.class, description = "With --link: silent (default), lossy, large (drop only large packets) or carrier.") private Optional<LinkFault> fault = Optional.empty();
+        @Option(
+                names = "--how",
+                paramLabel = "MODE",
+                converter = LabConverters.LinkFaultConverter.class,
+                description =
+                        "With --link: silent (default), lossy, large (drop only large packets) or carrier.")
+        private Optional<LinkFault> fault = Optional.empty();
 
-private int cutOneLink() {
-if (link.isEmpty() || peer.isPresent()) { throw new LabUsageException("--how requires --link, and neither can be combined with --from"); }
-options.openLab().cutLink(node.name, link.get(), fault.orElse(LinkFault.SILENT), direction);
-return options.printAction(node.name, "cut", "link %d on %s is faulty until `belay lab heal`".formatted(link.get(), node.name)); }
+        private int cutOneLink() {
+            if (link.isEmpty() || peer.isPresent()) {
+                throw new LabUsageException(
+                        "--how requires --link, and neither can be combined with --from");
+            }
+            options.openLab()
+                    .cutLink(node.name, link.get(), fault.orElse(LinkFault.SILENT), direction);
+            return options.printAction(
+                    node.name,
+                    "cut",
+                    "link %d on %s is faulty until `belay lab heal`"
+                            .formatted(link.get(), node.name));
+        }
 
-@Override public Integer call() { if (link.isPresent() || fault.isPresent()) { return cutOneLink(); } if (peer.isPresent()) {
+        @Override
+        public Integer call() {
+            if (link.isPresent() || fault.isPresent()) {
+                return cutOneLink();
+            }
+            if (peer.isPresent()) {
                 options.openLab().cutNetwork(node.name, peer.get(), direction);
                 return options.printAction(
                         node.name,

@@ -532,16 +532,29 @@ public final class Lab implements AutoCloseable {
         return new LabGuests(handle).awaitGuest(address, timeout);
     }
 
-public boolean hasSecondLink() { return handle.state().hasSecondLink(); }
+    public boolean hasSecondLink() {
+        return handle.state().hasSecondLink();
+    }
 
-/** Injects a fault into one of a node's cluster links, which are numbered from 1. */
-public void cutLink(String node, int link, LinkFault fault, Direction direction) { var state = handle.state(); new LabLinks(state).cut(state.node(node), link, fault, direction); }
+    /** Injects a fault into one of a node's cluster links, which are numbered from 1. */
+    public void cutLink(String node, int link, LinkFault fault, Direction direction) {
+        var state = handle.state();
+        new LabLinks(state).cut(state.node(node), link, fault, direction);
+    }
 
-/** Undoes only {@link #cutLink}. */
-public void healLink(String node, int link) { var state = handle.state(); new LabLinks(state).heal(state.node(node), link); }
+    /** Undoes only {@link #cutLink}. */
+    public void healLink(String node, int link) {
+        var state = handle.state();
+        new LabLinks(state).heal(state.node(node), link);
+    }
 
-/** Returns the number of the link on which a node sends to a peer. */
-public int linkInUse(String node, String peer) { var state = handle.state(); return new LabLinks(state).linkInUse(state.node(node), state.node(peer)); }
+    /** Returns the number of the link on which a node sends to a peer. */
+    public int linkInUse(String node, String peer) {
+        var state = handle.state();
+        return new LabLinks(state).linkInUse(state.node(node), state.node(peer));
+    }
 
-public boolean isPoweredOn(String node) { return handle.isPoweredOn(node); }
+    public boolean isPoweredOn(String node) {
+        return handle.isPoweredOn(node);
+    }
 }

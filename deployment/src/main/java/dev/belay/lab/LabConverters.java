@@ -97,9 +97,14 @@ final class LabConverters {
         }
     }
 
-    static final class LinkFaultConverter implements ITypeConverter<LinkFault> { @Override public LinkFault convert(String text) { return parseEnum(LinkFault.class, text); } }
+    static final class LinkFaultConverter implements ITypeConverter<LinkFault> {
+        @Override
+        public LinkFault convert(String text) {
+            return parseEnum(LinkFault.class, text);
+        }
+    }
 
-static final class DurationConverter implements ITypeConverter<Duration> {
+    static final class DurationConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
             return parseDuration(text);

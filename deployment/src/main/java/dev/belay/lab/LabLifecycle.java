@@ -64,7 +64,8 @@ final class LabLifecycle {
                                     .limit(options.formsClusterByJoining() ? 1 : plan.size())
                                     .map(node -> initialNodeState(node, labNumber, savedState))
                                     .toList(),
-                            savedState.map(LabState::guestAddresses).orElse(Map.of()), options.hasSecondLink());
+                            savedState.map(LabState::guestAddresses).orElse(Map.of()),
+                            options.hasSecondLink());
             store.write(state);
             try {
                 new LabNetwork(state).create(store.home());
@@ -86,7 +87,11 @@ final class LabLifecycle {
                 plan.stream().skip(1).forEach(new LabMembership(lab)::join);
             } else if (savedState.isEmpty()) {
                 new LabInspector(lab).awaitLatestClusterVersion(options.startupTimeout());
-            } if (options.hasSecondLink()) { lab.progress().report("adding the second link"); new LabLinks(state).addToCluster(lab.apiUris(), options.startupTimeout()); }
+            }
+            if (options.hasSecondLink()) {
+                lab.progress().report("adding the second link");
+                new LabLinks(state).addToCluster(lab.apiUris(), options.startupTimeout());
+            }
         } catch (RuntimeException e) {
             lifecycle.handleStartFailure(options.keepsFailedLab(), e);
             throw e;

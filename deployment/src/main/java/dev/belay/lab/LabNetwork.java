@@ -1,6 +1,5 @@
 package dev.belay.lab;
 
-import java.util.function.BiConsumer;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toMap;
 
@@ -16,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /**
@@ -62,10 +62,12 @@ final class LabNetwork {
 
     private final LabState lab;
     private final String switchNamespace;
-    private final String bridge; private final LabLinks links;
+    private final String bridge;
+    private final LabLinks links;
 
     LabNetwork(LabState lab) {
-        this.lab = lab; this.links = new LabLinks(lab);
+        this.lab = lab;
+        this.links = new LabLinks(lab);
         this.switchNamespace = LabPlan.switchNamespace(lab.name());
         this.bridge = LabPlan.clientBridge(lab.number());
     }
@@ -109,7 +111,10 @@ final class LabNetwork {
                 switchNamespace,
                 "-batch",
                 "-");
-        runNft(SWITCH_RULES); if (lab.hasSecondLink()) { links.createSecondSwitch(); }
+        runNft(SWITCH_RULES);
+        if (lab.hasSecondLink()) {
+            links.createSecondSwitch();
+        }
     }
 
     /** Creates a node's namespace and its two links. */
@@ -117,7 +122,10 @@ final class LabNetwork {
         var namespace = LabPlan.namespace(lab.name(), node.name());
         var uplink = uplinkName(node);
         Shell.run("ip", "netns", "add", namespace);
-        disableIpv6(namespace); if (lab.hasSecondLink()) { links.attachToSecondSwitch(node, isSwitchOn()); }
+        disableIpv6(namespace);
+        if (lab.hasSecondLink()) {
+            links.attachToSecondSwitch(node, isSwitchOn());
+        }
         Shell.runWithInput(
                 """
                 link add name %1$s type veth peer name up0 netns %2$s
@@ -182,7 +190,9 @@ final class LabNetwork {
                                 + "printf 'link set dev %s down\\n' $1 | ip -n \"$0\" -batch - & cluster=$!\n"
                                 + "ip link set dev \"$2\" down || exit 1\n"
                                 + "wait $cluster",
-                        switchNamespace, links.ports(node).collect(joining(" ")), uplinkName(node));
+                        switchNamespace,
+                        links.ports(node).collect(joining(" ")),
+                        uplinkName(node));
         return Instant.EPOCH.plus(
                 Long.parseLong(epochTime.strip().replace(".", "")), ChronoUnit.MICROS);
     }
@@ -193,7 +203,9 @@ final class LabNetwork {
      */
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
-        links.ports(node).forEach(port -> Shell.tryRun("", "ip", "-n", switchNamespace, "link", "del", port));
+        links.ports(node)
+                .forEach(
+                        port -> Shell.tryRun("", "ip", "-n", switchNamespace, "link", "del", port));
         Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
@@ -325,12 +337,19 @@ final class LabNetwork {
     }
 
     void limitBandwidth(LabState.Node node, int megabitsPerSecond) {
-        forEachCableEnd(node, (namespace, device) -> addRateLimit(namespace, device, megabitsPerSecond)); }
+        forEachCableEnd(
+                node, (namespace, device) -> addRateLimit(namespace, device, megabitsPerSecond));
+    }
 
-/** Passes the namespace and the device of both ends of each of a node's cluster links. */
-private void forEachCableEnd(LabState.Node node, BiConsumer<String, String> action) { for (int link : links.numbers()) { action.accept(switchNamespace, LabLinks.port(node, link)); action.accept(LabPlan.namespace(lab.name(), node.name()), LabLinks.device(link)); } }
+    /** Passes the namespace and the device of both ends of each of a node's cluster links. */
+    private void forEachCableEnd(LabState.Node node, BiConsumer<String, String> action) {
+        for (int link : links.numbers()) {
+            action.accept(switchNamespace, LabLinks.port(node, link));
+            action.accept(LabPlan.namespace(lab.name(), node.name()), LabLinks.device(link));
+        }
+    }
 
-private static void addRateLimit(String namespace, String device, int megabitsPerSecond) {
+    private static void addRateLimit(String namespace, String device, int megabitsPerSecond) {
         Shell.run(
                 "tc",
                 "-n",
@@ -351,9 +370,14 @@ private static void addRateLimit(String namespace, String device, int megabitsPe
 
     private void removeRateLimit(LabState.Node node) {
         // Ignore failures: the link or the limit may not exist.
-forEachCableEnd(node, (namespace, device) -> Shell.tryRun("", "tc", "-n", namespace, "qdisc", "del", "dev", device, "root")); }
+        forEachCableEnd(
+                node,
+                (namespace, device) ->
+                        Shell.tryRun(
+                                "", "tc", "-n", namespace, "qdisc", "del", "dev", device, "root"));
+    }
 
-/** Removes all cuts and the bandwidth limit from a node's cluster link. */
+    /** Removes all cuts and the bandwidth limit from a node's cluster link. */
     void heal(LabState.Node node) {
         var portCommands = Stream.of("from", "to").map(set -> portRemovalCommands(set, node));
         var portPairCommands =
@@ -366,7 +390,8 @@ forEachCableEnd(node, (namespace, device) -> Shell.tryRun("", "tc", "-n", namesp
                                                         + portPairCommand(verb, peer, node))
                                         .collect(joining()));
         runNft(Stream.concat(portCommands, portPairCommands).collect(joining()));
-        removeRateLimit(node); links.faultyLinks().apply(node).forEach(link -> links.heal(node, link));
+        removeRateLimit(node);
+        links.faultyLinks().apply(node).forEach(link -> links.heal(node, link));
     }
 
     /** Adds the entry before deleting it, because deleting a missing entry fails. */
@@ -387,7 +412,10 @@ forEachCableEnd(node, (namespace, device) -> Shell.tryRun("", "tc", "-n", namesp
 
     /** Returns the quoted names of all ports through which a node can reach a switch. */
     private static Stream<String> ports(LabState.Node node) {
-        return Stream.of(LabPlan.switchPortName(node.name()), LabPlan.relayPortName(node.name()), LabLinks.port(node, 2))
+        return Stream.of(
+                        LabPlan.switchPortName(node.name()),
+                        LabPlan.relayPortName(node.name()),
+                        LabLinks.port(node, 2))
                 .map(port -> "\"" + port + "\"");
     }
 
@@ -407,7 +435,8 @@ forEachCableEnd(node, (namespace, device) -> Shell.tryRun("", "tc", "-n", namesp
                     .collect(toMap(LabState.Node::name, _ -> LabStatus.Link.SWITCH_OFF));
         }
         var blockedDestinations = portsInSet("to");
-        var blockedSources = portsInSet("from"); var faultyLinks = links.faultyLinks();
+        var blockedSources = portsInSet("from");
+        var faultyLinks = links.faultyLinks();
         var portsInBlockedPairs =
                 listSetElements(switchNamespace, "list", "set", "bridge", "belay", "between");
         return lab.nodes().stream()
@@ -420,7 +449,11 @@ forEachCableEnd(node, (namespace, device) -> Shell.tryRun("", "tc", "-n", namesp
                                             LabStatus.Link.of(
                                                     blockedDestinations.contains(port),
                                                     blockedSources.contains(port));
-                                    if (link == LabStatus.Link.UP && !faultyLinks.apply(node).isEmpty()) { return LabStatus.Link.CUT_LINK; } return link == LabStatus.Link.UP
+                                    if (link == LabStatus.Link.UP
+                                            && !faultyLinks.apply(node).isEmpty()) {
+                                        return LabStatus.Link.CUT_LINK;
+                                    }
+                                    return link == LabStatus.Link.UP
                                                     && portsInBlockedPairs.contains(port)
                                             ? LabStatus.Link.CUT_PAIR
                                             : link;

@@ -32,7 +32,8 @@ public final class LabOptions {
     private String settings = "";
     private FenceBehavior fenceBehavior = FenceBehavior.OFF;
     private boolean hasFakeClock;
-    private boolean encrypted; private boolean hasSecondLink;
+    private boolean encrypted;
+    private boolean hasSecondLink;
     private boolean formsClusterByJoining;
     private Optional<Path> restoreFrom = Optional.empty();
     private ProgressListener progressListener = _ -> {};
@@ -128,9 +129,14 @@ public final class LabOptions {
     }
 
     /** Sets the number of cluster networks, each with its own switch. */
-public LabOptions withLinks(int count) { if (count < 1 || count > 2) { throw new LabUsageException("a lab must have 1 or 2 links, not " + count); } return with(copy -> copy.hasSecondLink = count == 2); }
+    public LabOptions withLinks(int count) {
+        if (count < 1 || count > 2) {
+            throw new LabUsageException("a lab must have 1 or 2 links, not " + count);
+        }
+        return with(copy -> copy.hasSecondLink = count == 2);
+    }
 
-/** Encrypts the traffic between nodes from the start. */
+    /** Encrypts the traffic between nodes from the start. */
     public LabOptions withEncryption(boolean enabled) {
         return with(copy -> copy.encrypted = enabled);
     }
@@ -168,7 +174,8 @@ public LabOptions withLinks(int count) { if (count < 1 || count > 2) { throw new
         copy.settings = settings;
         copy.fenceBehavior = fenceBehavior;
         copy.hasFakeClock = hasFakeClock;
-        copy.encrypted = encrypted; copy.hasSecondLink = hasSecondLink;
+        copy.encrypted = encrypted;
+        copy.hasSecondLink = hasSecondLink;
         copy.formsClusterByJoining = formsClusterByJoining;
         copy.restoreFrom = restoreFrom;
         copy.progressListener = progressListener;
@@ -235,9 +242,11 @@ public LabOptions withLinks(int count) { if (count < 1 || count > 2) { throw new
         return hasFakeClock;
     }
 
-    boolean hasSecondLink() { return hasSecondLink; }
+    boolean hasSecondLink() {
+        return hasSecondLink;
+    }
 
-boolean isEncrypted() {
+    boolean isEncrypted() {
         return encrypted;
     }
 

@@ -110,9 +110,11 @@ final class LabPlan {
         return "10.90." + labNumber + "." + (FIRST_NODE_OCTET + nodeIndex);
     }
 
-    static String secondLinkAddress(int labNumber, int nodeIndex) { return "10.92." + labNumber + "." + (FIRST_NODE_OCTET + nodeIndex); }
+    static String secondLinkAddress(int labNumber, int nodeIndex) {
+        return "10.92." + labNumber + "." + (FIRST_NODE_OCTET + nodeIndex);
+    }
 
-static String clientAddress(int labNumber, int nodeIndex) {
+    static String clientAddress(int labNumber, int nodeIndex) {
         return "10.91." + labNumber + "." + (FIRST_NODE_OCTET + nodeIndex);
     }
 

@@ -44,7 +44,8 @@ record LabState(
         @WireName("fence") FenceBehavior fenceBehavior,
         @WireName("joining") boolean supportsJoining,
         List<Node> nodes,
-        @WireName("guests") Map<String, String> guestAddresses, boolean hasSecondLink) {
+        @WireName("guests") Map<String, String> guestAddresses,
+        boolean hasSecondLink) {
 
     enum Phase {
         /** Startup is in progress or was interrupted. */

@@ -49,8 +49,8 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
         CUT_OUT("cut-out"),
         /** Only traffic to or from specific peers is dropped. */
         CUT_PAIR("cut-pair"),
-/** A single link has a {@link LinkFault}. */
-CUT_LINK("cut-link"),
+        /** A single link has a {@link LinkFault}. */
+        CUT_LINK("cut-link"),
         /** The link has no carrier, because the cluster switch is off. */
         SWITCH_OFF("switch-off"),
         /** The node's power is off. */

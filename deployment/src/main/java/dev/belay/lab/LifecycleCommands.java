@@ -63,7 +63,11 @@ final class LifecycleCommands {
         @Option(names = "--encrypted", description = "Encrypt cluster traffic.")
         private boolean encrypted;
 
-@Option(names = "--links", paramLabel = "N", description = "Number of cluster links: 1 or 2 (default: 1).") private int linkCount = 1;
+        @Option(
+                names = "--links",
+                paramLabel = "N",
+                description = "Number of cluster links: 1 or 2 (default: 1).")
+        private int linkCount = 1;
 
         @Option(names = "--replace", description = "Remove any existing lab with this name first.")
         private boolean replace;
@@ -88,7 +92,8 @@ final class LifecycleCommands {
                                     .withSettings(accel.configLine(common.progress))
                                     .withFenceAgents(fence)
                                     .withFakeClock(fakeClock)
-                                    .withEncryption(encrypted).withLinks(linkCount)
+                                    .withEncryption(encrypted)
+                                    .withLinks(linkCount)
                                     .withReplaceExisting(replace)
                                     .withKeepFailedLab(true)
                                     .withStartupTimeout(Duration.ofSeconds(timeoutSeconds))

@@ -54,7 +54,8 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
                                     requireErrorFree(client.stats()).replyCount(),
                                     diskRecords.count(),
                                     3 * RECORDS_PER_BATCH));
-        } return guest;
+        }
+        return guest;
     }
 
     private void powerCycle(String server, SteadyClient client) {

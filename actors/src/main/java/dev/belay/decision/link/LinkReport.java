@@ -9,28 +9,55 @@ import java.util.Optional;
  * @param nodeAddress its IPv4 address on the main link; empty if it has none
  * @param problem why it cannot probe its links; otherwise empty
  */
-public record LinkReport(String node, String nodeAddress, List<NicAddress> nics, List<LinkPath> paths, String problem) {
- public LinkReport { nics = List.copyOf(nics); paths = List.copyOf(paths); }
+public record LinkReport(
+        String node,
+        String nodeAddress,
+        List<NicAddress> nics,
+        List<LinkPath> paths,
+        String problem) {
+    public LinkReport {
+        nics = List.copyOf(nics);
+        paths = List.copyOf(paths);
+    }
 
- public record NicAddress(String device, String address, int prefixLength, int mtu) {
-  Subnet network() { return Subnet.of(address, prefixLength); }
- }
+    public record NicAddress(String device, String address, int prefixLength, int mtu) {
+        Subnet network() {
+            return Subnet.of(address, prefixLength);
+        }
+    }
 
- public enum State {
-  UP, LOSSY, DOWN,
-  /** Probing has only just begun. */
-  UNKNOWN
- }
+    public enum State {
+        UP,
+        LOSSY,
+        DOWN,
+        /** Probing has only just begun. */
+        UNKNOWN
+    }
 
- /** The way from one node to another over one link. */
- public record LinkPath(String from, String to, String link, State state, boolean inUse, int lossPercent, int roundTripMicros) {
-  boolean isFaulty() { return state == State.DOWN || state == State.LOSSY; }
+    /** The way from one node to another over one link. */
+    public record LinkPath(
+            String from,
+            String to,
+            String link,
+            State state,
+            boolean inUse,
+            int lossPercent,
+            int roundTripMicros) {
+        boolean isFaulty() {
+            return state == State.DOWN || state == State.LOSSY;
+        }
 
-  /** Returns the same text for both directions. */
-  String pair() { return from.compareTo(to) < 0 ? from + " and " + to : to + " and " + from; }
- }
+        /** Returns the same text for both directions. */
+        String pair() {
+            return from.compareTo(to) < 0 ? from + " and " + to : to + " and " + from;
+        }
+    }
 
- public Optional<NicAddress> nicIn(Subnet subnet) { return nics.stream().filter(nic -> subnet.contains(nic.address())).findFirst(); }
+    public Optional<NicAddress> nicIn(Subnet subnet) {
+        return nics.stream().filter(nic -> subnet.contains(nic.address())).findFirst();
+    }
 
- Optional<NicAddress> mainNic() { return nics.stream().filter(nic -> nic.address().equals(nodeAddress)).findFirst(); }
+    Optional<NicAddress> mainNic() {
+        return nics.stream().filter(nic -> nic.address().equals(nodeAddress)).findFirst();
+    }
 }

@@ -1,98 +1,171 @@
 package dev.belay.decision.link;
 
-import dev.belay.model.ServerName;
-import java.util.List;
-import java.util.stream.Collectors;
-import java.util.Optional;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.ArrayList;
-import java.util.TreeMap;
 import static java.util.stream.Collectors.toSet;
+
 import dev.belay.decision.link.ClusterLinks.Link;
 import dev.belay.decision.link.ClusterLinks.NodeAddress;
 import dev.belay.decision.link.LinkReport.LinkPath;
+import dev.belay.model.ServerName;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /**
  * Judges changes to the cluster's links by what the nodes report.
  *
  * @param reports from the nodes that are reachable
  */
-public record LinkSurvey(ClusterLinks configured, List<ServerName> nodes, List<LinkReport> reports) {
+public record LinkSurvey(
+        ClusterLinks configured, List<ServerName> nodes, List<LinkReport> reports) {
 
- /** Omits paths to unreachable nodes, which say nothing about a link. */
- public List<LinkPath> paths() {
-  var reachable = reports.stream().map(LinkReport::node).collect(toSet());
-  return reports.stream().flatMap(report -> report.paths().stream()).filter(path -> reachable.contains(path.to()))
-    .filter(path -> path.link().equals(ClusterLinks.MAIN) || configured.link(path.link()).isPresent()).toList();
- }
+    /** Omits paths to unreachable nodes, which say nothing about a link. */
+    public List<LinkPath> paths() {
+        var reachable = reports.stream().map(LinkReport::node).collect(toSet());
+        return reports.stream()
+                .flatMap(report -> report.paths().stream())
+                .filter(path -> reachable.contains(path.to()))
+                .filter(path ->
+                        path.link().equals(ClusterLinks.MAIN)
+                                || configured.link(path.link()).isPresent())
+                .toList();
+    }
 
- /** Returns the link with the nodes' current addresses. An unreachable node keeps its address. */
- public Link linkFor(Subnet subnet, boolean preferred) {
-  return new Link(subnet.toString(), preferred, nodes.stream().flatMap(node -> addressIn(subnet, node).map(address -> new NodeAddress(node, address)).stream()).toList());
- }
+    /**
+     * Returns the link with the nodes' current addresses. An unreachable node keeps its address.
+     */
+    public Link linkFor(Subnet subnet, boolean preferred) {
+        return new Link(
+                subnet.toString(),
+                preferred,
+                nodes.stream()
+                        .flatMap(node ->
+                                addressIn(subnet, node)
+                                        .map(address -> new NodeAddress(node, address))
+                                        .stream())
+                        .toList());
+    }
 
- private Optional<String> addressIn(Subnet subnet, ServerName node) {
-  return reports.stream().filter(report -> report.node().equals(node.value())).findFirst()
-    .map(report -> report.nicIn(subnet).map(LinkReport.NicAddress::address))
-    .orElseGet(() -> configured.link(subnet.toString()).flatMap(link -> link.addressOf(node)));
- }
+    private Optional<String> addressIn(Subnet subnet, ServerName node) {
+        return reports.stream()
+                .filter(report -> report.node().equals(node.value()))
+                .findFirst()
+                .map(report -> report.nicIn(subnet).map(LinkReport.NicAddress::address))
+                .orElseGet(() ->
+                        configured.link(subnet.toString()).flatMap(link -> link.addressOf(node)));
+    }
 
- public Optional<String> refusalToAdd(Link link) {
-  return reports.stream().flatMap(report -> conflictWithMainLink(report, link.network()).stream()).findFirst()
-    .or(() -> configured.conflictWith(link.network())).or(() -> unusableAddresses(link));
- }
+    public Optional<String> refusalToAdd(Link link) {
+        return reports.stream()
+                .flatMap(report -> conflictWithMainLink(report, link.network()).stream())
+                .findFirst()
+                .or(() -> configured.conflictWith(link.network()))
+                .or(() -> unusableAddresses(link));
+    }
 
- private static Optional<String> conflictWithMainLink(LinkReport report, Subnet subnet) {
-  if (report.nodeAddress().isEmpty()) {
-   return Optional.of("Redundant links need IPv4, but the address of %s is not IPv4. Use bonding instead.".formatted(report.node()));
-  }
-  return Optional.of(report.mainNic().map(LinkReport.NicAddress::network).orElse(Subnet.of(report.nodeAddress(), 32))).filter(subnet::overlaps)
-    .map(main -> "%s overlaps %s, which is the main link of %s. Choose a separate subnet on another NIC.".formatted(subnet, main, report.node()));
- }
+    private static Optional<String> conflictWithMainLink(LinkReport report, Subnet subnet) {
+        if (report.nodeAddress().isEmpty()) {
+            return Optional.of(
+                    "Redundant links need IPv4, but the address of %s is not IPv4. Use bonding instead."
+                            .formatted(report.node()));
+        }
+        return Optional.of(
+                        report.mainNic()
+                                .map(LinkReport.NicAddress::network)
+                                .orElse(Subnet.of(report.nodeAddress(), 32)))
+                .filter(subnet::overlaps)
+                .map(main ->
+                        "%s overlaps %s, which is the main link of %s. Choose a separate subnet on another NIC."
+                                .formatted(subnet, main, report.node()));
+    }
 
- private static Optional<String> unusableAddresses(Link link) {
-  var addresses = link.addresses();
-  if (addresses.size() < 2) {
-   return Optional.of("%s has an address in %s. Configure an address on at least two running nodes first.".formatted(addresses.isEmpty() ? "No node" : "Only " + addresses.getFirst().node(), link.subnet()));
-  }
-  var owners = new HashMap<String, ServerName>();
-  for (var entry : addresses) {
-   var owner = owners.put(entry.address(), entry.node());
-   if (owner != null) { return Optional.of("%s and %s both have the address %s. Give each node its own.".formatted(owner, entry.node(), entry.address())); }
-  }
-  return Optional.empty();
- }
+    private static Optional<String> unusableAddresses(Link link) {
+        var addresses = link.addresses();
+        if (addresses.size() < 2) {
+            return Optional.of(
+                    "%s has an address in %s. Configure an address on at least two running nodes first."
+                            .formatted(
+                                    addresses.isEmpty()
+                                            ? "No node"
+                                            : "Only " + addresses.getFirst().node(),
+                                    link.subnet()));
+        }
+        var owners = new HashMap<String, ServerName>();
+        for (var entry : addresses) {
+            var owner = owners.put(entry.address(), entry.node());
+            if (owner != null) {
+                return Optional.of(
+                        "%s and %s both have the address %s. Give each node its own."
+                                .formatted(owner, entry.node(), entry.address()));
+            }
+        }
+        return Optional.empty();
+    }
 
- public List<String> warningsFor(Link link, boolean isEncrypted) {
-  var warnings = new ArrayList<String>();
-  var missing = nodes.stream().filter(node -> link.addressOf(node).isEmpty()).map(ServerName::value).toList();
-  if (!missing.isEmpty()) {
-   warnings.add("This link does not reach %s. A node starts to use it once it has an address in %s.".formatted(String.join(", ", missing), link.subnet()));
-  }
-  for (var report : reports) {
-   report.nicIn(link.network()).map(LinkReport.NicAddress::device).filter(device -> report.mainNic().filter(main -> main.device().equals(device)).isPresent())
-     .ifPresent(device -> warnings.add("On %s, this link and the main link both use %s, so they fail together. Use another NIC.".formatted(report.node(), device)));
-  }
-  if (!isEncrypted) {
-   warnings.add("Disks and memory cross this link unencrypted. Keep it private, or run: belay cluster encrypt");
-  }
-  return warnings;
- }
+    public List<String> warningsFor(Link link, boolean isEncrypted) {
+        var warnings = new ArrayList<String>();
+        var missing =
+                nodes.stream()
+                        .filter(node -> link.addressOf(node).isEmpty())
+                        .map(ServerName::value)
+                        .toList();
+        if (!missing.isEmpty()) {
+            warnings.add(
+                    "This link does not reach %s. A node starts to use it once it has an address in %s."
+                            .formatted(String.join(", ", missing), link.subnet()));
+        }
+        for (var report : reports) {
+            report.nicIn(link.network())
+                    .map(LinkReport.NicAddress::device)
+                    .filter(device ->
+                            report.mainNic()
+                                    .filter(main -> main.device().equals(device))
+                                    .isPresent())
+                    .ifPresent(device ->
+                            warnings.add(
+                                    "On %s, this link and the main link both use %s, so they fail together. Use another NIC."
+                                            .formatted(report.node(), device)));
+        }
+        if (!isEncrypted) {
+            warnings.add(
+                    "Disks and memory cross this link unencrypted. Keep it private, or run: belay cluster encrypt");
+        }
+        return warnings;
+    }
 
- public Optional<String> refusalToRemove(String link) {
-  if (link.equals(ClusterLinks.MAIN) || reports.stream().flatMap(report -> report.mainNic().stream()).anyMatch(nic -> nic.network().toString().equals(link))) {
-   return Optional.of("The main link cannot be removed, because it has the nodes' addresses. To move it to another network, use: belay cluster set-address");
-  }
-  if (configured.link(link).isEmpty()) { return Optional.of("The cluster has no link %s.".formatted(link)); }
-  return pathsByPair().entrySet().stream().filter(pair -> dependsOn(link, pair.getValue())).findFirst()
-    .map(pair -> "%s is the last working link between %s. Repair or add another link first.".formatted(link, pair.getKey()));
- }
+    public Optional<String> refusalToRemove(String link) {
+        if (link.equals(ClusterLinks.MAIN)
+                || reports.stream()
+                        .flatMap(report -> report.mainNic().stream())
+                        .anyMatch(nic -> nic.network().toString().equals(link))) {
+            return Optional.of(
+                    "The main link cannot be removed, because it has the nodes' addresses. To move it to another network, use: belay cluster set-address");
+        }
+        if (configured.link(link).isEmpty()) {
+            return Optional.of("The cluster has no link %s.".formatted(link));
+        }
+        return pathsByPair().entrySet().stream()
+                .filter(pair -> dependsOn(link, pair.getValue()))
+                .findFirst()
+                .map(pair ->
+                        "%s is the last working link between %s. Repair or add another link first."
+                                .formatted(link, pair.getKey()));
+    }
 
- private static boolean dependsOn(String link, List<LinkPath> paths) {
-  return paths.stream().anyMatch(path -> path.link().equals(link) && path.state() != LinkReport.State.DOWN)
-    && paths.stream().noneMatch(path -> !path.link().equals(link) && path.state() == LinkReport.State.UP);
- }
+    private static boolean dependsOn(String link, List<LinkPath> paths) {
+        return paths.stream()
+                        .anyMatch(path ->
+                                path.link().equals(link) && path.state() != LinkReport.State.DOWN)
+                && paths.stream()
+                        .noneMatch(path ->
+                                !path.link().equals(link) && path.state() == LinkReport.State.UP);
+    }
 
- private Map<String, List<LinkPath>> pathsByPair() { return paths().stream().collect(Collectors.groupingBy(LinkPath::pair, TreeMap::new, Collectors.toList())); }
+    private Map<String, List<LinkPath>> pathsByPair() {
+        return paths().stream()
+                .collect(Collectors.groupingBy(LinkPath::pair, TreeMap::new, Collectors.toList()));
+    }
 }

@@ -1,4 +1,7 @@
-/** The rules for redundant cluster links: which links exist, which changes are safe, and when to alert. */
+/**
+ * The rules for redundant cluster links: which links exist, which changes are safe, and when to
+ * alert.
+ */
 @NullMarked
 package dev.belay.decision.link;
 

@@ -11,54 +11,85 @@ import java.util.Optional;
  * @param problem the verdict, for users and for the VM's coordinator
  */
 public record GuestHealth(Phase phase, Duration failingFor, Optional<String> problem) {
- /** The state after a migration, a takeover, a restart of the node process or a change of the check. */
- public static final GuestHealth UNPROVEN = new GuestHealth(Phase.UNPROVEN, Duration.ZERO, Optional.empty());
+    /**
+     * The state after a migration, a takeover, a restart of the node process or a change of the
+     * check.
+     */
+    public static final GuestHealth UNPROVEN =
+            new GuestHealth(Phase.UNPROVEN, Duration.ZERO, Optional.empty());
 
- public static final GuestHealth BOOTING = new GuestHealth(Phase.BOOTING, Duration.ZERO, Optional.empty());
+    public static final GuestHealth BOOTING =
+            new GuestHealth(Phase.BOOTING, Duration.ZERO, Optional.empty());
 
- /** A longer gap between probes means that the server stalled. */
- private static final Duration MAX_PROBE_GAP = Duration.ofSeconds(20);
+    /** A longer gap between probes means that the server stalled. */
+    private static final Duration MAX_PROBE_GAP = Duration.ofSeconds(20);
 
- public enum Phase { UNPROVEN, BOOTING, PROVEN }
+    public enum Phase {
+        UNPROVEN,
+        BOOTING,
+        PROVEN
+    }
 
- public sealed interface Probe {}
+    public sealed interface Probe {}
 
- public record Passed() implements Probe {}
+    public record Passed() implements Probe {}
 
- /** The probe failed while the guest was paused, migrating, being backed up or without an uplink. */
- public record Excused() implements Probe {}
+    /**
+     * The probe failed while the guest was paused, migrating, being backed up or without an uplink.
+     */
+    public record Excused() implements Probe {}
 
- /**
-  * The probe failed.
-  *
-  * @param isGuestAtFault false if the network may be the cause
-  */
- public record Failed(String reason, boolean isGuestAtFault) implements Probe {}
+    /**
+     * The probe failed.
+     *
+     * @param isGuestAtFault false if the network may be the cause
+     */
+    public record Failed(String reason, boolean isGuestAtFault) implements Probe {}
 
- /** A guest that keeps resetting without ever passing gets no more time. */
- public GuestHealth afterReset() { return phase == Phase.BOOTING ? this : BOOTING; }
+    /** A guest that keeps resetting without ever passing gets no more time. */
+    public GuestHealth afterReset() {
+        return phase == Phase.BOOTING ? this : BOOTING;
+    }
 
- public GuestHealth after(HealthCheck check, Probe probe, Duration sinceLastProbe) {
-  return switch (probe) {
-   case Passed _ -> new GuestHealth(Phase.PROVEN, Duration.ZERO, Optional.empty());
-   case Failed failure when sinceLastProbe.compareTo(MAX_PROBE_GAP) <= 0 -> afterFailure(check, failure, failingFor.plus(sinceLastProbe));
-   case Failed _, Excused _ -> new GuestHealth(phase, Duration.ZERO, problem);
-  };
- }
+    public GuestHealth after(HealthCheck check, Probe probe, Duration sinceLastProbe) {
+        return switch (probe) {
+            case Passed _ -> new GuestHealth(Phase.PROVEN, Duration.ZERO, Optional.empty());
+            case Failed failure when sinceLastProbe.compareTo(MAX_PROBE_GAP) <= 0 ->
+                    afterFailure(check, failure, failingFor.plus(sinceLastProbe));
+            case Failed _, Excused _ -> new GuestHealth(phase, Duration.ZERO, problem);
+        };
+    }
 
- private GuestHealth afterFailure(HealthCheck check, Failed failure, Duration total) {
-  int limit = phase == Phase.BOOTING ? Math.max(check.bootSeconds(), check.timeoutSeconds()) : check.timeoutSeconds();
-  // The text stays the same while the failure lasts, because each change is stored as an event.
-  return new GuestHealth(phase, total, total.toSeconds() < limit ? problem : problem.or(() -> Optional.of(describe(check, failure))));
- }
+    private GuestHealth afterFailure(HealthCheck check, Failed failure, Duration total) {
+        int limit =
+                phase == Phase.BOOTING
+                        ? Math.max(check.bootSeconds(), check.timeoutSeconds())
+                        : check.timeoutSeconds();
+        // The text stays the same while the failure lasts, because each change is stored as an
+        // event.
+        return new GuestHealth(
+                phase,
+                total,
+                total.toSeconds() < limit
+                        ? problem
+                        : problem.or(() -> Optional.of(describe(check, failure))));
+    }
 
- private String describe(HealthCheck check, Failed failure) {
-  var reason = failure.reason();
-  if (!failure.isGuestAtFault()) { return check.describeDoubt(reason); }
-  return switch (phase) {
-   case PROVEN -> check.describeHang(reason);
-   case BOOTING -> check.describeHang(reason + ", and has not since the guest booted. Look at its screen; if it is up, correct the check");
-   case UNPROVEN -> check.describeDoubt(reason + ". If the guest is up, correct the check. Belay will not restart the VM before the check has passed once");
-  };
- }
+    private String describe(HealthCheck check, Failed failure) {
+        var reason = failure.reason();
+        if (!failure.isGuestAtFault()) {
+            return check.describeDoubt(reason);
+        }
+        return switch (phase) {
+            case PROVEN -> check.describeHang(reason);
+            case BOOTING ->
+                    check.describeHang(
+                            reason
+                                    + ", and has not since the guest booted. Look at its screen; if it is up, correct the check");
+            case UNPROVEN ->
+                    check.describeDoubt(
+                            reason
+                                    + ". If the guest is up, correct the check. Belay will not restart the VM before the check has passed once");
+        };
+    }
 }

@@ -12,22 +12,16 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
-import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
@@ -52,7 +46,6 @@ import java.util.Optional;
  * is paused, or stays down.
  */
 public final class FailureForecaster {
-    
 
     private final ObservedNode failedNode;
     private final ObservedCluster cluster;
@@ -250,9 +243,12 @@ public final class FailureForecaster {
         }
         boolean waitsForDependencies =
                 next instanceof VmState.Waiting
-                        && !StartOrder.pendingDependencies(vmState.spec(), simulation.view()).isEmpty();
+                        && !StartOrder.pendingDependencies(vmState.spec(), simulation.view())
+                                .isEmpty();
         if (waitsForDependencies) {
-            next = simulation.applyInput(next, new VmInput.PriorityWaitElapsed(vmState.vm().epoch()));
+            next =
+                    simulation.applyInput(
+                            next, new VmInput.PriorityWaitElapsed(vmState.vm().epoch()));
         }
         boolean restarts = next instanceof Placing;
         next = simulation.simulateServerReplies(next);

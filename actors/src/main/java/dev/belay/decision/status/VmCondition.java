@@ -1,10 +1,10 @@
 package dev.belay.decision.status;
 
-import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
@@ -29,7 +29,10 @@ public enum VmCondition {
     /** The guest is shutting down and will start again. */
     REBOOTING,
     DOWN,
-    /** It is unknown whether the VM runs, because its server is unreachable, quorum is lost or its health check fails. */
+    /**
+     * It is unknown whether the VM runs, because its server is unreachable, quorum is lost or its
+     * health check fails.
+     */
     @WireName("PERHAPS_DOWN")
     POSSIBLY_DOWN,
     STARTING,
@@ -64,7 +67,10 @@ public enum VmCondition {
     }
 
     private static VmCondition fromProtection(Present state, ClusterView view) {
-        if (HealthRestarts.isFailing(state.vm())) { return POSSIBLY_DOWN; } return switch (VmExplanation.protection(state, view)) {
+        if (HealthRestarts.isFailing(state.vm())) {
+            return POSSIBLY_DOWN;
+        }
+        return switch (VmExplanation.protection(state, view)) {
             case PROTECTED -> PROTECTED;
             case SYNCING -> SYNCING;
             case DEGRADED, UNPROTECTED -> UNPROTECTED;

@@ -1,79 +1,80 @@
 package dev.belay.decision.status;
 
-import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.placement.FailoverCapacity;
-import java.util.LinkedHashMap;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.server.ServerAction;
-import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.server.ServerEventApplier;
-import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerState;
-import dev.belay.decision.server.ServerStateMachine;
-import dev.belay.decision.status.VmForecast.Outcome;
-import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
-import dev.belay.decision.vm.placement.FutileFencing;
-import dev.belay.decision.vm.placement.StartOrder;
-import dev.belay.decision.vm.state.OnlyCopy;
-import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.placement.FailoverCapacity;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
-import dev.belay.decision.vm.state.VmState.Lockstep;
-import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
-import dev.belay.model.Incarnation;
-import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.spec.ProtectionLevel;
-import dev.belay.model.spec.VmSpec;
-import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
-/** Runs the VMs' real state machines on copies of their state, for what-if and the failover capacity policy. */
+/**
+ * Runs the VMs' real state machines on copies of their state, for what-if and the failover capacity
+ * policy.
+ */
 public final class VmSimulation {
-static final Comparator<Present> PLACEMENT_ORDER =
+    static final Comparator<Present> PLACEMENT_ORDER =
             Comparator.comparingInt((Present vm) -> -vm.spec().priority())
                     .thenComparing(vm -> vm.name().value());
 
-private final Instant now;
+    private final Instant now;
 
-/** Its free memory shrinks as VMs are placed. */
-private ClusterView simulatedView;
+    /** Its free memory shrinks as VMs are placed. */
+    private ClusterView simulatedView;
 
-public VmSimulation(ClusterView view, Instant now) { this.simulatedView = view; this.now = now; }
+    public VmSimulation(ClusterView view, Instant now) {
+        this.simulatedView = view;
+        this.now = now;
+    }
 
-ClusterView view() { return simulatedView; }
+    ClusterView view() {
+        return simulatedView;
+    }
 
-/** Restarts the VMs of a failed server elsewhere, and returns the memory in MiB that is missing for each one that stays down. */
-public static Map<VmName, Integer> missingMemory(ServerName failedServer, List<Vm> vms, ClusterView view) {
- var simulation = new VmSimulation(view.server(failedServer).map(server -> view.withServer(server.withLive(false))).orElse(view), Instant.EPOCH);
- var missing = new LinkedHashMap<VmName, Integer>();
- for (var waiting : vms.stream().map(vm -> new VmState.Waiting(vm, List.of())).sorted(PLACEMENT_ORDER).toList()) {
-  var placed = simulation.applyInput(waiting, new VmInput.PriorityWaitElapsed(waiting.vm().epoch()));
-  if (simulation.simulateServerReplies(placed) instanceof VmState.Waiting) {
-   FailoverCapacity.missingMiB(waiting.vm(), simulation.view(), List.of()).stream().filter(mib -> mib > 0).forEach(mib -> missing.put(waiting.name(), mib));
-  }
- }
- return missing;
-}
+    /**
+     * Restarts the VMs of a failed server elsewhere, and returns the memory in MiB that is missing
+     * for each one that stays down.
+     */
+    public static Map<VmName, Integer> missingMemory(
+            ServerName failedServer, List<Vm> vms, ClusterView view) {
+        var simulation =
+                new VmSimulation(
+                        view.server(failedServer)
+                                .map(server -> view.withServer(server.withLive(false)))
+                                .orElse(view),
+                        Instant.EPOCH);
+        var missing = new LinkedHashMap<VmName, Integer>();
+        for (var waiting :
+                vms.stream()
+                        .map(vm -> new VmState.Waiting(vm, List.of()))
+                        .sorted(PLACEMENT_ORDER)
+                        .toList()) {
+            var placed =
+                    simulation.applyInput(
+                            waiting, new VmInput.PriorityWaitElapsed(waiting.vm().epoch()));
+            if (simulation.simulateServerReplies(placed) instanceof VmState.Waiting) {
+                FailoverCapacity.missingMiB(waiting.vm(), simulation.view(), List.of()).stream()
+                        .filter(mib -> mib > 0)
+                        .forEach(mib -> missing.put(waiting.name(), mib));
+            }
+        }
+        return missing;
+    }
 
     /**
      * Returns the VM's state after the servers have completed all pending commands. A pair "goes
@@ -129,5 +130,4 @@ public static Map<VmName, Integer> missingMemory(ServerName failedServer, List<V
         }
         return next;
     }
-
 }

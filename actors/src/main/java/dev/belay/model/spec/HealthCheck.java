@@ -12,31 +12,56 @@ import java.util.Optional;
  * @param bootSeconds how long a booting guest has to pass for the first time
  * @param maxRestarts the limit within {@link #RESTART_WINDOW}
  */
-public record HealthCheck(Type type, Optional<Integer> port, Optional<String> address, int timeoutSeconds, int bootSeconds, boolean restart, int maxRestarts) {
- public static final Duration RESTART_WINDOW = Duration.ofHours(24);
+public record HealthCheck(
+        Type type,
+        Optional<Integer> port,
+        Optional<String> address,
+        int timeoutSeconds,
+        int bootSeconds,
+        boolean restart,
+        int maxRestarts) {
+    public static final Duration RESTART_WINDOW = Duration.ofHours(24);
 
- /** Identifies failed checks among the problems and failover causes that are stored, so it must not change. */
- private static final String PREFIX = "the health check (";
+    /**
+     * Identifies failed checks among the problems and failover causes that are stored, so it must
+     * not change.
+     */
+    private static final String PREFIX = "the health check (";
 
- public enum Type { AGENT, TCP, WATCHDOG }
+    public enum Type {
+        AGENT,
+        TCP,
+        WATCHDOG
+    }
 
- /** Names what is probed. */
- public String target() {
-  return switch (type) {
-   case AGENT -> "guest agent";
-   case TCP -> "TCP port " + port.orElseThrow() + address.map(host -> " of " + host).orElse("");
-   case WATCHDOG -> "watchdog device";
-  };
- }
+    /** Names what is probed. */
+    public String target() {
+        return switch (type) {
+            case AGENT -> "guest agent";
+            case TCP ->
+                    "TCP port "
+                            + port.orElseThrow()
+                            + address.map(host -> " of " + host).orElse("");
+            case WATCHDOG -> "watchdog device";
+        };
+    }
 
- /** Describes a failure that justifies a restart. */
- public String describeHang(String reason) { return PREFIX + target() + ") failed: " + reason; }
+    /** Describes a failure that justifies a restart. */
+    public String describeHang(String reason) {
+        return PREFIX + target() + ") failed: " + reason;
+    }
 
- /** Describes a failure that may be caused by the check itself or by the network. */
- public String describeDoubt(String reason) { return PREFIX + target() + ") does not pass: " + reason; }
+    /** Describes a failure that may be caused by the check itself or by the network. */
+    public String describeDoubt(String reason) {
+        return PREFIX + target() + ") does not pass: " + reason;
+    }
 
- /** Returns whether the text is from {@link #describeHang}, for the same target. */
- public boolean isHang(String problem) { return problem.startsWith(describeHang("")); }
+    /** Returns whether the text is from {@link #describeHang}, for the same target. */
+    public boolean isHang(String problem) {
+        return problem.startsWith(describeHang(""));
+    }
 
- public static boolean isFailure(String problem) { return problem.startsWith(PREFIX); }
+    public static boolean isFailure(String problem) {
+        return problem.startsWith(PREFIX);
+    }
 }

@@ -70,7 +70,8 @@ public record VmSpec(
         Optional<AdoptedDomain> adopted,
         Map<String, Integer> slots,
         List<String> bootOrder,
-        Optional<String> bootOnce, Optional<HealthCheck> healthCheck)
+        Optional<String> bootOnce,
+        Optional<HealthCheck> healthCheck)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -110,7 +111,10 @@ public record VmSpec(
                 List.of(),
                 List.of(),
                 Optional.empty(),
-                Map.of(), List.of(), Optional.empty(), Optional.empty());
+                Map.of(),
+                List.of(),
+                Optional.empty(),
+                Optional.empty());
     }
 
     /**
@@ -122,7 +126,11 @@ public record VmSpec(
                 .withDescription(other.description)
                 .withTags(other.tags)
                 .withStartAfter(other.startAfter)
-                .withPriority(other.priority).withHealthCheck(hasWatchdogDevice() == other.hasWatchdogDevice() ? other.healthCheck : healthCheck)
+                .withPriority(other.priority)
+                .withHealthCheck(
+                        hasWatchdogDevice() == other.hasWatchdogDevice()
+                                ? other.healthCheck
+                                : healthCheck)
                 .withShutdown(new ShutdownPolicy(other.shutdown.onPowerOff(), shutdown.seconds()));
     }
 
@@ -170,9 +178,11 @@ public record VmSpec(
         return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isTpm()).findFirst();
     }
 
-    public boolean hasWatchdogDevice() { return healthCheck.filter(check -> check.type() == HealthCheck.Type.WATCHDOG).isPresent(); }
+    public boolean hasWatchdogDevice() {
+        return healthCheck.filter(check -> check.type() == HealthCheck.Type.WATCHDOG).isPresent();
+    }
 
-public boolean hasScreen() {
+    public boolean hasScreen() {
         return screen.orElse(false);
     }
 

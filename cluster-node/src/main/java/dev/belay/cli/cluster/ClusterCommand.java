@@ -19,13 +19,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code belay cluster} and its subcommands for encryption. The API field
- * "closed" is true once a node has closed its unencrypted ports.
+ * Implements {@code belay cluster} and its subcommands for encryption. The API field "closed" is
+ * true once a node has closed its unencrypted ports.
  */
 @Command(
         name = "cluster",
         subcommands = {LinkCommand.class, CapacityCommand.class, ShutdownCommand.class},
-description = "Manage links, encryption, addresses and failover capacity; shut down or recover the cluster.")
+        description =
+                "Manage links, encryption, addresses and failover capacity; shut down or recover the cluster.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION_PATH = "/cluster/encryption";
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
@@ -236,6 +237,8 @@ public final class ClusterCommand extends ApiCommand {
         });
     }
 
-@Command(description = "Show the cluster links, with their state, loss and round-trip time.")
-int links() { return connection.run(LinkCommand::list); }
+    @Command(description = "Show the cluster links, with their state, loss and round-trip time.")
+    int links() {
+        return connection.run(LinkCommand::list);
+    }
 }

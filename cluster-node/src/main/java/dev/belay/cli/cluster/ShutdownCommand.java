@@ -1,82 +1,131 @@
 package dev.belay.cli.cluster;
 
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.common.Durations;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParentCommand;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Command;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.concurrent.Callable;
-import picocli.CommandLine.Spec;
-import dev.belay.os.TimeMark;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
-import dev.belay.cli.client.ApiClient.Response;
+import picocli.CommandLine.ParentCommand;
+import picocli.CommandLine.Spec;
 
 /** Implements {@code belay cluster shutdown}. */
-@Command(name = "shutdown", description = {"Stop all VMs in reverse start order, then power off all nodes.", "When the nodes have booted again, the VMs that were running start.", "Without a terminal, as in a UPS script, it does not ask for confirmation."})
+@Command(
+        name = "shutdown",
+        description = {
+            "Stop all VMs in reverse start order, then power off all nodes.",
+            "When the nodes have booted again, the VMs that were running start.",
+            "Without a terminal, as in a UPS script, it does not ask for confirmation."
+        })
 @SuppressWarnings("NullAway.Init") // picocli sets the fields.
 final class ShutdownCommand implements Callable<Integer> {
- private static final String PATH = "/cluster/shutdown";
- private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
- private static final int MAX_LISTED_VMS = 10;
+    private static final String PATH = "/cluster/shutdown";
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+    private static final int MAX_LISTED_VMS = 10;
 
- @ParentCommand private ClusterCommand cluster;
- @Spec private CommandSpec spec;
+    @ParentCommand private ClusterCommand cluster;
+    @Spec private CommandSpec spec;
 
- @Option(names = "--within", paramLabel = "<duration>", description = "Time until the machines must be off, from 1m to 24h. Guests that take too long are killed (default: 5m)")
- private String within = "5m";
+    @Option(
+            names = "--within",
+            paramLabel = "<duration>",
+            description =
+                    "Time until the machines must be off, from 1m to 24h. Guests that take too long are killed (default: 5m)")
+    private String within = "5m";
 
- @Option(names = "--cancel", description = "Cancel the shutdown, and start the VMs again") private boolean cancel;
+    @Option(names = "--cancel", description = "Cancel the shutdown, and start the VMs again")
+    private boolean cancel;
 
- @Option(names = "--yes", description = "Do not ask for confirmation") private boolean isConfirmed;
+    @Option(names = "--yes", description = "Do not ask for confirmation")
+    private boolean isConfirmed;
 
- @Override public Integer call() {
-  if (cancel) { return cluster.connection.run(ShutdownCommand::cancel); }
-  var limit = Durations.parse(spec, "--within", within);
-  if (limit.toMinutes() < 1 || limit.compareTo(Duration.ofDays(1)) > 0) { throw new ParameterException(spec.commandLine(), "--within must be from 1m to 24h, with a unit, not '%s'".formatted(within)); }
-  return cluster.connection.run(session -> {
-   if (!isConfirmed && Session.hasTerminal()) { session.requireConfirmation("Stop all VMs and power off all nodes?"); }
-   follow(session, session.client().sendWithoutBody("POST", PATH + "?withinSeconds=" + limit.toSeconds()));
-  });
- }
+    @Override
+    public Integer call() {
+        if (cancel) {
+            return cluster.connection.run(ShutdownCommand::cancel);
+        }
+        var limit = Durations.parse(spec, "--within", within);
+        if (limit.toMinutes() < 1 || limit.compareTo(Duration.ofDays(1)) > 0) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--within must be from 1m to 24h, with a unit, not '%s'".formatted(within));
+        }
+        return cluster.connection.run(session -> {
+            if (!isConfirmed && Session.hasTerminal()) {
+                session.requireConfirmation("Stop all VMs and power off all nodes?");
+            }
+            follow(
+                    session,
+                    session.client()
+                            .sendWithoutBody("POST", PATH + "?withinSeconds=" + limit.toSeconds()));
+        });
+    }
 
- private static void cancel(Session session) throws InterruptedException {
-  var response = session.client().sendWithoutBody("DELETE", PATH);
-  session.printSummary(response, () -> phase(response).equals("NONE") ? "No shutdown is in progress." : "Canceled the shutdown. Its VMs are starting again. Nodes that are already powering off must be switched on.");
- }
+    private static void cancel(Session session) throws InterruptedException {
+        var response = session.client().sendWithoutBody("DELETE", PATH);
+        session.printSummary(
+                response,
+                () ->
+                        phase(response).equals("NONE")
+                                ? "No shutdown is in progress."
+                                : "Canceled the shutdown. Its VMs are starting again. Nodes that are already powering off must be switched on.");
+    }
 
- private static String phase(Response response) { return response.body().path("phase").asText(); }
+    private static String phase(Response response) {
+        return response.body().path("phase").asText();
+    }
 
- /** Succeeds whatever happens next, because a UPS script may power off the machine if the command fails. */
- private static void follow(Session session, Response accepted) throws InterruptedException {
-  var start = TimeMark.now();
-  var limit = Duration.ofSeconds(accepted.body().path("withinSeconds").asLong());
-  session.report("The cluster shuts down within %d s, even if you interrupt this command. To cancel: belay cluster shutdown --cancel".formatted(limit.toSeconds()));
-  var response = accepted;
-  var lastProgress = "";
-  while (phase(response).equals("STOPPING_VMS") && !start.isOlderThan(limit)) {
-   var progress = listRemaining(response);
-   if (!progress.isEmpty() && !progress.equals(lastProgress)) { session.report(start.elapsed(), "waiting for " + progress); }
-   lastProgress = progress;
-   Thread.sleep(POLL_INTERVAL);
-   response = session.client().tryGet(PATH).filter(update -> update.status() == 200).orElse(response);
-  }
-  var outcome = describeOutcome(response);
-  session.printSummary(response, () -> outcome);
- }
+    /**
+     * Succeeds whatever happens next, because a UPS script may power off the machine if the command
+     * fails.
+     */
+    private static void follow(Session session, Response accepted) throws InterruptedException {
+        var start = TimeMark.now();
+        var limit = Duration.ofSeconds(accepted.body().path("withinSeconds").asLong());
+        session.report(
+                "The cluster shuts down within %d s, even if you interrupt this command. To cancel: belay cluster shutdown --cancel"
+                        .formatted(limit.toSeconds()));
+        var response = accepted;
+        var lastProgress = "";
+        while (phase(response).equals("STOPPING_VMS") && !start.isOlderThan(limit)) {
+            var progress = listRemaining(response);
+            if (!progress.isEmpty() && !progress.equals(lastProgress)) {
+                session.report(start.elapsed(), "waiting for " + progress);
+            }
+            lastProgress = progress;
+            Thread.sleep(POLL_INTERVAL);
+            response =
+                    session.client()
+                            .tryGet(PATH)
+                            .filter(update -> update.status() == 200)
+                            .orElse(response);
+        }
+        var outcome = describeOutcome(response);
+        session.printSummary(response, () -> outcome);
+    }
 
- private static String listRemaining(Response response) {
-  var vms = response.body().path("remaining");
-  return vms.size() > MAX_LISTED_VMS ? vms.size() + " VMs" : TextTable.joinWithCommas(vms);
- }
+    private static String listRemaining(Response response) {
+        var vms = response.body().path("remaining");
+        return vms.size() > MAX_LISTED_VMS ? vms.size() + " VMs" : TextTable.joinWithCommas(vms);
+    }
 
- private static String describeOutcome(Response response) {
-  return switch (phase(response)) {
-   case "POWERING_OFF" -> "%s. Powering off: %s.".formatted(response.body().path("remaining").isEmpty() ? "All VMs have stopped" : "Not confirmed as stopped: " + listRemaining(response), TextTable.joinWithCommas(response.body().path("nodes")));
-   case "STOPPING_VMS" -> "Lost contact with the cluster. Each node powers off by itself.";
-   default -> "The shutdown was canceled.";
-  };
- }
+    private static String describeOutcome(Response response) {
+        return switch (phase(response)) {
+            case "POWERING_OFF" ->
+                    "%s. Powering off: %s."
+                            .formatted(
+                                    response.body().path("remaining").isEmpty()
+                                            ? "All VMs have stopped"
+                                            : "Not confirmed as stopped: "
+                                                    + listRemaining(response),
+                                    TextTable.joinWithCommas(response.body().path("nodes")));
+            case "STOPPING_VMS" -> "Lost contact with the cluster. Each node powers off by itself.";
+            default -> "The shutdown was canceled.";
+        };
+    }
 }

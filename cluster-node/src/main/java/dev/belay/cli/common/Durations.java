@@ -14,9 +14,11 @@ public final class Durations {
     private Durations() {}
 
     /** Parses the value of {@code --for}. */
-    public static Duration parse(CommandSpec spec, String text) { return parse(spec, "--for", text); }
+    public static Duration parse(CommandSpec spec, String text) {
+        return parse(spec, "--for", text);
+    }
 
-public static Duration parse(CommandSpec spec, String option, String text) {
+    public static Duration parse(CommandSpec spec, String option, String text) {
         try {
             return ConfigFactory.empty()
                     .withValue("for", ConfigValueFactory.fromAnyRef(text))
@@ -24,7 +26,8 @@ public static Duration parse(CommandSpec spec, String option, String text) {
         } catch (ConfigException e) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "%s must be a duration such as 90s, 30m or 2h, not '%s'".formatted(option, text));
+                    "%s must be a duration such as 90s, 30m or 2h, not '%s'"
+                            .formatted(option, text));
         }
     }
 

@@ -119,9 +119,11 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
                 .isPresent();
     }
 
-    public static boolean hasTerminal() { return terminal().isPresent(); }
+    public static boolean hasTerminal() {
+        return terminal().isPresent();
+    }
 
-private static Optional<Console> terminal() {
+    private static Optional<Console> terminal() {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }
 }

@@ -23,7 +23,8 @@ final class SpecEditor {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal).isPresent();
     }
 
-    static void edit(Session session, String vmName, CapacityOverride override) throws IOException, InterruptedException {
+    static void edit(Session session, String vmName, CapacityOverride override)
+            throws IOException, InterruptedException {
         var vm = session.client().get(ApiPaths.vm(vmName)).body();
         var yamlMapper = new YAMLMapper();
         // The API uses these status fields to recognize a specification that was copied from a
@@ -70,7 +71,10 @@ final class SpecEditor {
             }
             var response =
                     session.client()
-                            .send("PUT", override.addTo(ApiPaths.vm(vmName)), SpecFile.read(file.toString()));
+                            .send(
+                                    "PUT",
+                                    override.addTo(ApiPaths.vm(vmName)),
+                                    SpecFile.read(file.toString()));
             Files.delete(file);
             VmOutput.printWarnings(session, response.body());
             VmOutput.printStatus(session, response);

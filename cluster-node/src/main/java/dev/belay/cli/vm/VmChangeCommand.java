@@ -1,6 +1,5 @@
 package dev.belay.cli.vm;
 
-import picocli.CommandLine.Mixin;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
@@ -10,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -102,7 +102,7 @@ final class VmChangeCommand extends VmSubcommand {
                     "For an adopted VM: apply the libvirt definition that was edited on this server")
     private boolean fromLibvirt;
 
-@Mixin private CapacityOverride override = new CapacityOverride();
+    @Mixin private CapacityOverride override = new CapacityOverride();
 
     @Override
     public Integer call() {

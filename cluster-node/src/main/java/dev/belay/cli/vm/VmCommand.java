@@ -153,7 +153,8 @@ public final class VmCommand extends ApiCommand {
                             names = "--if-missing",
                             description =
                                     "Succeed without changes if the VM already exists with this specification")
-                    boolean ifMissing, @Mixin CapacityOverride override,
+                    boolean ifMissing,
+            @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var query =
@@ -250,7 +251,8 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "<drive>",
                             description = "Boot once from the ISO in this CD drive")
                     Optional<String> bootDrive,
-            @Mixin OutdatedCopyOptions outdatedCopy, @Mixin CapacityOverride override,
+            @Mixin OutdatedCopyOptions outdatedCopy,
+            @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         var bootQuery = bootDrive.map(name -> "?bootFrom=" + ApiPaths.encode(name)).orElse("");
         return connection.run(session -> {
@@ -261,7 +263,9 @@ public final class VmCommand extends ApiCommand {
                         var query =
                                 usesOutdatedCopy ? outdatedCopy.confirm(session, name) : bootQuery;
                         return session.client()
-                                .sendWithoutBody("POST", override.addTo(ApiPaths.vm(name) + "/start" + query));
+                                .sendWithoutBody(
+                                        "POST",
+                                        override.addTo(ApiPaths.vm(name) + "/start" + query));
                     },
                     (name, response) ->
                             VmOutput.printStatus(
@@ -325,11 +329,15 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "<level>",
                             converter = Level.Converter.class,
                             description = "restart, component or system")
-                    Level level, @Mixin CapacityOverride override,
+                    Level level,
+            @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var path =
-                    override.addTo(ApiPaths.vm(name) + "/protect?level=" + level.name().toLowerCase(Locale.ROOT));
+                    override.addTo(
+                            ApiPaths.vm(name)
+                                    + "/protect?level="
+                                    + level.name().toLowerCase(Locale.ROOT));
             var response = session.client().sendWithoutBody("POST", path);
             VmOutput.printStatus(
                     session, waitOptions.awaitState(level.targetStates, session, name, response));
@@ -363,14 +371,18 @@ public final class VmCommand extends ApiCommand {
             })
     int move(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
-            @Parameters(paramLabel = "<server>", description = "Target server") String server, @Mixin CapacityOverride override,
+            @Parameters(paramLabel = "<server>", description = "Target server") String server,
+            @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var initialResponse =
                     session.client()
                             .sendWithoutBody(
                                     "POST",
-                                    override.addTo(ApiPaths.vm(name) + "/move?to=" + ApiPaths.encode(server)));
+                                    override.addTo(
+                                            ApiPaths.vm(name)
+                                                    + "/move?to="
+                                                    + ApiPaths.encode(server)));
             Predicate<Response> isFinished =
                     status ->
                             status.body().path("movingTo").isNull()

@@ -1,48 +1,71 @@
 package dev.belay.feature.link;
 
-import dev.belay.decision.status.Concern;
-import dev.belay.cluster.NodeDirectory;
 import com.fasterxml.jackson.databind.DeserializationFeature;
-import dev.belay.decision.link.LinkConcerns;
-import dev.belay.decision.link.LinkSurvey;
-import java.io.IOException;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.LinkReportExchange;
-import java.util.List;
-import java.util.Optional;
+import dev.belay.decision.link.LinkConcerns;
 import dev.belay.decision.link.LinkReport;
-import dev.belay.link.LocalLinks;
+import dev.belay.decision.link.LinkSurvey;
+import dev.belay.decision.status.Concern;
 import dev.belay.feature.NodeContext;
 import dev.belay.input.Mappers;
+import dev.belay.link.LocalLinks;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
 import java.util.stream.Gatherers;
 
 /** Collects the reachable nodes' reports about their links. */
 final class LinkSurveyor {
- private final NodeContext node;
- private final LocalLinks localLinks;
- private volatile List<Concern> concerns = List.of();
+    private final NodeContext node;
+    private final LocalLinks localLinks;
+    private volatile List<Concern> concerns = List.of();
 
- LinkSurveyor(NodeContext node, LocalLinks localLinks) { this.node = node; this.localLinks = localLinks; }
+    LinkSurveyor(NodeContext node, LocalLinks localLinks) {
+        this.node = node;
+        this.localLinks = localLinks;
+    }
 
- List<Concern> concerns() { return concerns; }
+    List<Concern> concerns() {
+        return concerns;
+    }
 
- void updateConcerns() {
-  concerns = node.reader().state(Singletons.LINKS).links().isEmpty() ? List.of() : LinkConcerns.of(survey(), node.settings().intValue("cluster.link-port"));
- }
+    void updateConcerns() {
+        concerns =
+                node.reader().state(Singletons.LINKS).links().isEmpty()
+                        ? List.of()
+                        : LinkConcerns.of(survey(), node.settings().intValue("cluster.link-port"));
+    }
 
- LinkSurvey survey() {
-  var nodes = node.settings().nodeDirectory().nodes();
-  return new LinkSurvey(node.reader().state(Singletons.LINKS), nodes.stream().map(NodeDirectory.Node::name).toList(),
-    nodes.stream().gather(Gatherers.mapConcurrent(nodes.size(), this::fetch)).flatMap(Optional::stream).toList());
- }
+    LinkSurvey survey() {
+        var nodes = node.settings().nodeDirectory().nodes();
+        return new LinkSurvey(
+                node.reader().state(Singletons.LINKS),
+                nodes.stream().map(NodeDirectory.Node::name).toList(),
+                nodes.stream()
+                        .gather(Gatherers.mapConcurrent(nodes.size(), this::fetch))
+                        .flatMap(Optional::stream)
+                        .toList());
+    }
 
- private Optional<LinkReport> fetch(NodeDirectory.Node peer) {
-  if (peer.name().equals(node.settings().self().name())) { return Optional.of(localLinks.report()); }
-  try {
-   return node.model().isReachable(peer.name()) ? Optional.of(Mappers.PLAIN.readerFor(LinkReport.class).without(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).readValue(LinkReportExchange.fetch(peer, node.livenessPort().port()))) : Optional.empty();
-  } catch (IOException _) {
-   // A node that does not respond has a concern of its own.
-   return Optional.empty();
-  }
- }
+    private Optional<LinkReport> fetch(NodeDirectory.Node peer) {
+        if (peer.name().equals(node.settings().self().name())) {
+            return Optional.of(localLinks.report());
+        }
+        try {
+            return node.model().isReachable(peer.name())
+                    ? Optional.of(
+                            Mappers.PLAIN
+                                    .readerFor(LinkReport.class)
+                                    .without(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+                                    .readValue(
+                                            LinkReportExchange.fetch(
+                                                    peer, node.livenessPort().port())))
+                    : Optional.empty();
+        } catch (IOException _) {
+            // A node that does not respond has a concern of its own.
+            return Optional.empty();
+        }
+    }
 }

@@ -1,4 +1,6 @@
-/** Redundant cluster links: their routes in the API, their alerts, and the task that applies them. */
+/**
+ * Redundant cluster links: their routes in the API, their alerts, and the task that applies them.
+ */
 @NullMarked
 package dev.belay.feature.link;
 

@@ -1,33 +1,52 @@
 package dev.belay.feature.shutdown;
 
-import dev.belay.decision.shutdown.ClusterShutdown;
-import dev.belay.feature.NodeContext;
-import dev.belay.decision.status.Phrases;
 import dev.belay.cluster.Singletons;
-import java.util.List;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.status.Concern;
-import dev.belay.http.ApiContext;
+import dev.belay.decision.status.Phrases;
 import dev.belay.feature.Feature;
-import dev.belay.os.PeriodicTask;
+import dev.belay.feature.NodeContext;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
+import dev.belay.os.PeriodicTask;
+import java.util.List;
 
 /** Wires up the cluster shutdown. */
 public final class ShutdownFeature {
- private ShutdownFeature() {}
+    private ShutdownFeature() {}
 
- public static Feature of(NodeContext node) {
-  var clock = new ShutdownClock(node);
-  node.statusSources().addConcernSource(() -> concerns(node.reader().state(Singletons.SHUTDOWN)));
-  return new Feature(ShutdownFeature::resources,
-    new PeriodicTask("shutdown-vms", "coordinate the cluster shutdown", new ShutdownDriver(node, clock)::poll),
-    new PeriodicTask("shutdown-node", "take part in the cluster shutdown", new LocalPowerOff(node, clock)::poll));
- }
+    public static Feature of(NodeContext node) {
+        var clock = new ShutdownClock(node);
+        node.statusSources()
+                .addConcernSource(() -> concerns(node.reader().state(Singletons.SHUTDOWN)));
+        return new Feature(
+                ShutdownFeature::resources,
+                new PeriodicTask(
+                        "shutdown-vms",
+                        "coordinate the cluster shutdown",
+                        new ShutdownDriver(node, clock)::poll),
+                new PeriodicTask(
+                        "shutdown-node",
+                        "take part in the cluster shutdown",
+                        new LocalPowerOff(node, clock)::poll));
+    }
 
- public static List<Resource> resources(ApiContext api) { return List.of(new ShutdownResource(api)); }
+    public static List<Resource> resources(ApiContext api) {
+        return List.of(new ShutdownResource(api));
+    }
 
- private static List<Concern> concerns(ClusterShutdown shutdown) {
-  return shutdown.keepsVmsStopped() ? List.of(Concern.notice("shutdown/cluster", Concern.Kind.SERVER,
-    shutdown.hasAnyNodeReturned() ? "The cluster is waiting for its nodes after a shutdown" : "The cluster is shutting down",
-    "%s will start again when the nodes have rebooted.".formatted(Phrases.count(shutdown.vms().size(), "VM")), "To start them now: belay cluster shutdown --cancel")) : List.of();
- }
+    private static List<Concern> concerns(ClusterShutdown shutdown) {
+        return shutdown.keepsVmsStopped()
+                ? List.of(
+                        Concern.notice(
+                                "shutdown/cluster",
+                                Concern.Kind.SERVER,
+                                shutdown.hasAnyNodeReturned()
+                                        ? "The cluster is waiting for its nodes after a shutdown"
+                                        : "The cluster is shutting down",
+                                "%s will start again when the nodes have rebooted."
+                                        .formatted(Phrases.count(shutdown.vms().size(), "VM")),
+                                "To start them now: belay cluster shutdown --cancel"))
+                : List.of();
+    }
 }

@@ -1,67 +1,93 @@
 package dev.belay.feature.shutdown;
 
-import org.apache.pekko.http.javadsl.model.HttpRequest;
-import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.shutdown.ClusterShutdown;
-import java.time.Duration;
-import dev.belay.http.HandlerGroup;
 import dev.belay.cluster.Singletons;
-import java.util.List;
-import dev.belay.http.Responses;
+import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
-import dev.belay.model.VmName;
-import org.apache.pekko.http.javadsl.model.HttpResponse;
-import dev.belay.http.RouteTable;
-import dev.belay.model.ServerName;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
+import dev.belay.http.Responses;
+import dev.belay.http.RouteTable;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.time.Duration;
+import java.util.List;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /cluster/shutdown}. */
 record ShutdownResource(ApiContext api) implements Resource {
- private static final long MIN_SECONDS = 60;
- private static final long DEFAULT_SECONDS = 300;
- private static final long MAX_SECONDS = 24 * 60 * 60;
+    private static final long MIN_SECONDS = 60;
+    private static final long DEFAULT_SECONDS = 300;
+    private static final long MAX_SECONDS = 24 * 60 * 60;
 
- /**
-  * The shutdown as the API shows it.
-  *
-  * @param vms the VMs that start again afterward
-  * @param remaining the VMs that have not stopped yet
-  * @param nodes the nodes that take part
-  */
- record ShutdownView(ClusterShutdown.Phase phase, long withinSeconds, List<VmName> vms, List<VmName> remaining, List<ServerName> nodes) {}
+    /**
+     * The shutdown as the API shows it.
+     *
+     * @param vms the VMs that start again afterward
+     * @param remaining the VMs that have not stopped yet
+     * @param nodes the nodes that take part
+     */
+    record ShutdownView(
+            ClusterShutdown.Phase phase,
+            long withinSeconds,
+            List<VmName> vms,
+            List<VmName> remaining,
+            List<ServerName> nodes) {}
 
- @Override public void register(RouteTable routes) {
-  routes.on("showShutdown", this::show);
-  routes.on("shutDownCluster", this::begin);
-  routes.on("cancelShutdown", this::cancel);
- }
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showShutdown", this::show);
+        routes.on("shutDownCluster", this::begin);
+        routes.on("cancelShutdown", this::cancel);
+    }
 
- private HttpResponse show(HttpRequest request) {
-  QueryParameters.parseAndValidate(request);
-  return api.respondWith(toView(api.state(Singletons.SHUTDOWN)));
- }
+    private HttpResponse show(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return api.respondWith(toView(api.state(Singletons.SHUTDOWN)));
+    }
 
- private HttpResponse begin(HttpRequest request) {
-  long seconds = QueryParameters.parseAndValidate(request, "withinSeconds").number("withinSeconds", MIN_SECONDS, MAX_SECONDS).orElse(DEFAULT_SECONDS);
-  return submit(request, "shut down the cluster", new ClusterShutdown.BeginShutdown(Duration.ofSeconds(seconds)));
- }
+    private HttpResponse begin(HttpRequest request) {
+        long seconds =
+                QueryParameters.parseAndValidate(request, "withinSeconds")
+                        .number("withinSeconds", MIN_SECONDS, MAX_SECONDS)
+                        .orElse(DEFAULT_SECONDS);
+        return submit(
+                request,
+                "shut down the cluster",
+                new ClusterShutdown.BeginShutdown(Duration.ofSeconds(seconds)));
+    }
 
- private HttpResponse cancel(HttpRequest request) {
-  QueryParameters.parseAndValidate(request);
-  return submit(request, "cancel the shutdown", new ClusterShutdown.CancelShutdown());
- }
+    private HttpResponse cancel(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return submit(request, "cancel the shutdown", new ClusterShutdown.CancelShutdown());
+    }
 
- private HttpResponse submit(HttpRequest request, String description, ClusterShutdown.Input input) {
-  var shutdown = api.submit(request, description, Singletons.SHUTDOWN, input);
-  // A client that polls next must not mistake the earlier state for a cancellation.
-  HandlerGroup.pollUntil(api.limits().requestTimeout(), () -> !shutdown.keepsVmsStopped() || api.state(Singletons.SHUTDOWN).beganAt().equals(shutdown.beganAt()));
-  return Responses.json(200, toView(shutdown));
- }
+    private HttpResponse submit(
+            HttpRequest request, String description, ClusterShutdown.Input input) {
+        var shutdown = api.submit(request, description, Singletons.SHUTDOWN, input);
+        // A client that polls next must not mistake the earlier state for a cancellation.
+        HandlerGroup.pollUntil(
+                api.limits().requestTimeout(),
+                () ->
+                        !shutdown.keepsVmsStopped()
+                                || api.state(Singletons.SHUTDOWN)
+                                        .beganAt()
+                                        .equals(shutdown.beganAt()));
+        return Responses.json(200, toView(shutdown));
+    }
 
- private ShutdownView toView(ClusterShutdown shutdown) {
-  return new ShutdownView(shutdown.phase(), shutdown.within().toSeconds(), shutdown.vms(),
-    api.reader().vms().stream().filter(vm -> shutdown.keepsVmsStopped() && !(vm instanceof VmState.Stopped)).map(VmState.Present::name).toList(),
-    shutdown.participants().stream().map(ClusterShutdown.Participant::node).toList());
- }
+    private ShutdownView toView(ClusterShutdown shutdown) {
+        return new ShutdownView(
+                shutdown.phase(),
+                shutdown.within().toSeconds(),
+                shutdown.vms(),
+                api.reader().vms().stream()
+                        .filter(vm ->
+                                shutdown.keepsVmsStopped() && !(vm instanceof VmState.Stopped))
+                        .map(VmState.Present::name)
+                        .toList(),
+                shutdown.participants().stream().map(ClusterShutdown.Participant::node).toList());
+    }
 }

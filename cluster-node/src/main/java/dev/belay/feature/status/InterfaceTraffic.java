@@ -1,6 +1,5 @@
 package dev.belay.feature.status;
 
-import java.util.function.Supplier;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -8,8 +7,11 @@ import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Supplier;
 
-/** Measures the traffic on the network interfaces that have the given addresses. Not thread-safe. */
+/**
+ * Measures the traffic on the network interfaces that have the given addresses. Not thread-safe.
+ */
 final class InterfaceTraffic {
     private static final Path COUNTERS = Path.of("/proc/net/dev");
     private static final int RECEIVED_BYTES_COLUMN = 1;
@@ -19,7 +21,8 @@ final class InterfaceTraffic {
     private TimeMark lastReadAt = TimeMark.now();
     private long lastBytes;
 
-    InterfaceTraffic(Supplier<List<String>> addresses) { this.addresses = addresses;
+    InterfaceTraffic(Supplier<List<String>> addresses) {
+        this.addresses = addresses;
     }
 
     /** Returns the bytes per second in both directions since the last call, or 0 if unknown. */

@@ -1,11 +1,10 @@
 package dev.belay.feature.status;
 
-import java.util.stream.Stream;
 import dev.belay.admin.ClusterReader;
-import dev.belay.cluster.Singletons;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.status.Concern;
@@ -21,6 +20,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,7 +61,15 @@ public final class SpeedMonitor {
     }
 
     public static SpeedMonitor of(NodeSettings settings, ClusterReader reader) {
-Supplier<List<String>> addresses = () -> Stream.concat(Stream.of(settings.self().address()), reader.state(Singletons.LINKS).addressesOf(settings.self().name()).stream()).toList();
+        Supplier<List<String>> addresses =
+                () ->
+                        Stream.concat(
+                                        Stream.of(settings.self().address()),
+                                        reader
+                                                .state(Singletons.LINKS)
+                                                .addressesOf(settings.self().name())
+                                                .stream())
+                                .toList();
         return new SpeedMonitor(
                 settings.nodeDirectory(),
                 settings.duration("journal.election-timeout-min"),

@@ -1,32 +1,43 @@
 package dev.belay.feature.vm;
 
-import dev.belay.feature.NodeContext;
-import dev.belay.replica.ServerInspector;
-import dev.belay.decision.vm.state.VmState;
-import java.time.Duration;
 import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.feature.NodeContext;
 import dev.belay.model.VmName;
 import dev.belay.os.PeriodicTask;
+import dev.belay.replica.ServerInspector;
+import java.time.Duration;
 
 /** Regularly probes the guests on this server that have a health check. */
 public final class GuestHealthTask {
- private static final Duration INTERVAL = Duration.ofSeconds(5);
+    private static final Duration INTERVAL = Duration.ofSeconds(5);
 
- private GuestHealthTask() {}
+    private GuestHealthTask() {}
 
- public static PeriodicTask of(NodeContext node) {
-  return new PeriodicTask("guest-health", "check the guests' health", INTERVAL, () -> INTERVAL, () -> node.inspector().ifPresent(inspector -> probeAll(node, inspector)));
- }
+    public static PeriodicTask of(NodeContext node) {
+        return new PeriodicTask(
+                "guest-health",
+                "check the guests' health",
+                INTERVAL,
+                () -> INTERVAL,
+                () -> node.inspector().ifPresent(inspector -> probeAll(node, inspector)));
+    }
 
- private static void probeAll(NodeContext node, ServerInspector inspector) {
-  var self = node.settings().self().name();
-  for (var state : node.model().activeVms().values()) {
-   if (ReplicaIds.current(state).filter(replica -> replica.server().equals(self)).isPresent()) { inspector.probeGuestHealth(state.spec(), () -> isExcused(node, state.name())); }
-  }
- }
+    private static void probeAll(NodeContext node, ServerInspector inspector) {
+        var self = node.settings().self().name();
+        for (var state : node.model().activeVms().values()) {
+            if (ReplicaIds.current(state)
+                    .filter(replica -> replica.server().equals(self))
+                    .isPresent()) {
+                inspector.probeGuestHealth(state.spec(), () -> isExcused(node, state.name()));
+            }
+        }
+    }
 
- private static boolean isExcused(NodeContext node, VmName vm) {
-  return !node.reader().isCaughtUp() || !(node.model().vm(vm) instanceof VmState.Present state) || HealthRestarts.isExcused(state, node.model().view());
- }
+    private static boolean isExcused(NodeContext node, VmName vm) {
+        return !node.reader().isCaughtUp()
+                || !(node.model().vm(vm) instanceof VmState.Present state)
+                || HealthRestarts.isExcused(state, node.model().view());
+    }
 }

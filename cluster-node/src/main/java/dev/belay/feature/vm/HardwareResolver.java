@@ -106,7 +106,8 @@ record HardwareResolver(ClusterReader reader) {
      */
     void requireSupportedByCluster(VmSpec spec) {
         if (spec.slots().isEmpty()
-                && spec.bootOrder().isEmpty() && spec.healthCheck().isEmpty()
+                && spec.bootOrder().isEmpty()
+                && spec.healthCheck().isEmpty()
                 && spec.hardware().cpuFlagsOrEmpty().isEmpty()) {
             return;
         }

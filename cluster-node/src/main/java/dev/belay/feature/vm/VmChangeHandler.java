@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.spec.HealthCheckSection;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
 import dev.belay.decision.vm.placement.DeviceIdentity;
@@ -19,6 +18,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
+import dev.belay.spec.HealthCheckSection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -107,7 +107,11 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     private HttpResponse validateAndSend(Present state, VmSpec requested) {
-        HealthCheckSection.validate(requested).ifPresent(error -> { throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, List.of(error)); }); var current = state.spec();
+        HealthCheckSection.validate(requested)
+                .ifPresent(error -> {
+                    throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, List.of(error));
+                });
+        var current = state.spec();
         var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!newSpec.startAfter().equals(current.startAfter())) {
             creationHandler.rejectCircularStartOrder(newSpec, List.of());

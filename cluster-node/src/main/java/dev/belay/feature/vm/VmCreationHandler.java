@@ -1,7 +1,5 @@
 package dev.belay.feature.vm;
 
-import java.util.function.Consumer;
-import dev.belay.spec.HealthCheckSection;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -30,12 +28,14 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.FutureFailures;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.spec.CloudInitSection;
+import dev.belay.spec.HealthCheckSection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -59,7 +59,8 @@ record VmCreationHandler(
         ReplyAwaiter replyAwaiter,
         PlacementValidator placementValidator,
         int maxVms,
-        RequestSender sender, Consumer<List<VmSpec>> startCheck,
+        RequestSender sender,
+        Consumer<List<VmSpec>> startCheck,
         Caller caller) {
     private static final int SCREEN_MIN_CLUSTER_VERSION = 2;
 
@@ -90,7 +91,8 @@ record VmCreationHandler(
                         "ifMissing",
                         "dryRun",
                         DiskReuse.DISKS_PARAMETER,
-                        DiskReuse.SOURCE_VM_PARAMETER, Admission.OVERRIDE_PARAMETER);
+                        DiskReuse.SOURCE_VM_PARAMETER,
+                        Admission.OVERRIDE_PARAMETER);
         var diskReuse = DiskReuse.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
@@ -104,7 +106,10 @@ record VmCreationHandler(
         body.specs()
                 .forEach(spec -> caller.requirePermitted(spec, Optional.empty(), accessibleVms));
         diskReuse.sourceVm().ifPresent(caller::requireAccess);
-        enforceVmLimit(body.specs()); if (start) { startCheck.accept(body.specs()); }
+        enforceVmLimit(body.specs());
+        if (start) {
+            startCheck.accept(body.specs());
+        }
         if (query.flag("dryRun", false)) {
             if (reader.nodes().stream()
                     .noneMatch(node -> node.role().equals("server") && node.reachable())) {
@@ -349,7 +354,8 @@ record VmCreationHandler(
                         AddressConflicts.warnings(
                                 spec, Stream.concat(otherSpecs, batch.stream()), caller),
                         ResourceConflicts.warnings(spec, reader.vms()),
-                        CloudInitSection.warnings(spec), HealthCheckSection.warnings(spec),
+                        CloudInitSection.warnings(spec),
+                        HealthCheckSection.warnings(spec),
                         new HardwareResolver(reader)
                                 .commonCpuFlags(spec).missingMitigationsWarning().stream().toList(),
                         unknownDependencyWarnings(spec, batch),

@@ -9,7 +9,8 @@ public final class VmFeature {
     private VmFeature() {}
 
     public static List<Resource> resources(ApiContext api) {
-        return List.of( new CapacityResource(api),
+        return List.of(
+                new CapacityResource(api),
                 routes -> VmResource.register(api, routes),
                 new GuestResource(api),
                 new VerifyResource(api),

@@ -57,15 +57,22 @@ public final class VmResource {
     private final ClusterReader reader;
     private final EntityRequests entities;
     private final VmQueries queries;
-    private final Caller caller; private final Optional<Admission> admission;
+    private final Caller caller;
+    private final Optional<Admission> admission;
     private final ReplyAwaiter replyAwaiter;
     private final VmCreationHandler creationHandler;
     private final VmChangeHandler changeHandler;
 
-    /** For imports, restores and adoption, which start no additional VM and must not be refused halfway. */
-VmResource(ApiContext api, Caller caller) { this(api, caller, Optional.empty()); }
+    /**
+     * For imports, restores and adoption, which start no additional VM and must not be refused
+     * halfway.
+     */
+    VmResource(ApiContext api, Caller caller) {
+        this(api, caller, Optional.empty());
+    }
 
-private VmResource(ApiContext api, Caller caller, Optional<Admission> admission) { this.admission = admission;
+    private VmResource(ApiContext api, Caller caller, Optional<Admission> admission) {
+        this.admission = admission;
         this.reader = api.reader();
         this.entities = api.entities();
         this.queries = new VmQueries(api.reader(), api.servers());
@@ -79,7 +86,9 @@ private VmResource(ApiContext api, Caller caller, Optional<Admission> admission)
                         replyAwaiter,
                         new PlacementValidator(reader),
                         api.limits().maxVms(),
-                        this::admitAndSubmit, specs -> admission.ifPresent(rules -> rules.requireRoomToStart(specs)), caller);
+                        this::admitAndSubmit,
+                        specs -> admission.ifPresent(rules -> rules.requireRoomToStart(specs)),
+                        caller);
         this.changeHandler = new VmChangeHandler(creationHandler);
     }
 
@@ -92,7 +101,9 @@ private VmResource(ApiContext api, Caller caller, Optional<Admission> admission)
      */
     static void register(ApiContext api, RouteTable routes) {
         Function<HttpRequest, VmResource> resourceFor =
-                request -> new VmResource(api, Caller.of(request), Optional.of(Admission.of(api, request)));
+                request ->
+                        new VmResource(
+                                api, Caller.of(request), Optional.of(Admission.of(api, request)));
         routes.on("listVms", request -> resourceFor.apply(request).list(request));
         routes.on(
                 "createVm", request -> resourceFor.apply(request).creationHandler.create(request));
@@ -286,7 +297,9 @@ private VmResource(ApiContext api, Caller caller, Optional<Admission> admission)
     }
 
     private HttpResponse start(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "bootFrom", "fromOutdatedCopy", Admission.OVERRIDE_PARAMETER);
+        var query =
+                QueryParameters.parseAndValidate(
+                        request, "bootFrom", "fromOutdatedCopy", Admission.OVERRIDE_PARAMETER);
         var driveName = query.text("bootFrom").map(QueryParameters::toDisplayText);
         var copyServer = query.text("fromOutdatedCopy");
         if (driveName.isPresent() && copyServer.isPresent()) {
@@ -366,7 +379,8 @@ private VmResource(ApiContext api, Caller caller, Optional<Admission> admission)
         return submitAndRespond(
                 name,
                 new VmInput.SetProtectionLevel(
-                        QueryParameters.parseAndValidate(request, "level", Admission.OVERRIDE_PARAMETER)
+                        QueryParameters.parseAndValidate(
+                                        request, "level", Admission.OVERRIDE_PARAMETER)
                                 .requiredChoice("level", EnumChoice.LEVEL)));
     }
 
@@ -376,7 +390,9 @@ private VmResource(ApiContext api, Caller caller, Optional<Admission> admission)
     }
 
     private HttpResponse migrate(String name, HttpRequest request) {
-        var to = QueryParameters.parseAndValidate(request, "to", Admission.OVERRIDE_PARAMETER).text("to");
+        var to =
+                QueryParameters.parseAndValidate(request, "to", Admission.OVERRIDE_PARAMETER)
+                        .text("to");
         return submitAndRespond(
                 name,
                 new VmInput.Migrate(
@@ -426,9 +442,13 @@ private VmResource(ApiContext api, Caller caller, Optional<Admission> admission)
         return Responses.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
     }
 
-    private VmState admitAndSubmit(VmName vm, VmInput.Request request) { return admission.isPresent() ? admission.get().admitAndSend(vm, request, this::submit) : submit(vm, request); }
+    private VmState admitAndSubmit(VmName vm, VmInput.Request request) {
+        return admission.isPresent()
+                ? admission.get().admitAndSend(vm, request, this::submit)
+                : submit(vm, request);
+    }
 
-private VmState submit(VmName vm, VmInput.Request request) {
+    private VmState submit(VmName vm, VmInput.Request request) {
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(
                         "%s for vm %s".formatted(WireNames.of(request.getClass()), vm),

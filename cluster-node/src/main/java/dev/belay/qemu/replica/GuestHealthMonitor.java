@@ -1,120 +1,159 @@
 package dev.belay.qemu.replica;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.decision.replica.GuestHealth;
-import java.util.Set;
-import java.io.IOException;
-import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.guest.GuestProbes;
-import java.nio.file.Files;
 import dev.belay.model.spec.HealthCheck;
-import org.slf4j.LoggerFactory;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.Optional;
-import org.slf4j.Logger;
 import dev.belay.os.TimeMark;
+import dev.belay.qemu.guest.GuestProbes;
+import dev.belay.qemu.qmp.QmpException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Runs a replica's {@link HealthCheck}, and keeps the verdict. */
 public final class GuestHealthMonitor {
- private static final Logger log = LoggerFactory.getLogger(GuestHealthMonitor.class);
+    private static final Logger log = LoggerFactory.getLogger(GuestHealthMonitor.class);
 
- /** QEMU disables the device when it expires. */
- private static final String EXCUSED_EXPIRY = "the watchdog device expired during a pause, migration, backup or fault of the server, so it was ignored. It stays off until the guest reboots";
+    /** QEMU disables the device when it expires. */
+    private static final String EXCUSED_EXPIRY =
+            "the watchdog device expired during a pause, migration, backup or fault of the server, so it was ignored. It stays off until the guest reboots";
 
- private static final Set<String> RUNNING_STATES = Set.of("running", "colo");
+    private static final Set<String> RUNNING_STATES = Set.of("running", "colo");
 
- private final Replica replica;
- private final AtomicBoolean isProbing = new AtomicBoolean();
+    private final Replica replica;
+    private final AtomicBoolean isProbing = new AtomicBoolean();
 
- /** Guarded by this, like the fields below. */
- private GuestHealth health = GuestHealth.UNPROVEN;
+    /** Guarded by this, like the fields below. */
+    private GuestHealth health = GuestHealth.UNPROVEN;
 
- private Optional<String> target = Optional.empty();
- private TimeMark lastProbe = TimeMark.now();
- private boolean wasExcused;
- private boolean hasNewExpiry;
- private boolean hasNewReset;
- private Optional<String> expiry = Optional.empty();
+    private Optional<String> target = Optional.empty();
+    private TimeMark lastProbe = TimeMark.now();
+    private boolean wasExcused;
+    private boolean hasNewExpiry;
+    private boolean hasNewReset;
+    private Optional<String> expiry = Optional.empty();
 
- GuestHealthMonitor(Replica replica) { this.replica = replica; }
+    GuestHealthMonitor(Replica replica) {
+        this.replica = replica;
+    }
 
- public synchronized void onColdStart() {
-  health = GuestHealth.BOOTING;
-  target = replica.spec().healthCheck().map(HealthCheck::target);
-  lastProbe = TimeMark.now();
- }
+    public synchronized void onColdStart() {
+        health = GuestHealth.BOOTING;
+        target = replica.spec().healthCheck().map(HealthCheck::target);
+        lastProbe = TimeMark.now();
+    }
 
- synchronized void onQmpEvent(String name) {
-  if (name.equals("WATCHDOG") && replica.hasActiveGuest()) { hasNewExpiry = true; }
-  else if (name.equals("RESET") && replica.hasActiveGuest()) {
-   health = health.afterReset();
-   hasNewExpiry = false;
-   hasNewReset = true;
-   expiry = Optional.empty();
-  }
- }
+    synchronized void onQmpEvent(String name) {
+        if (name.equals("WATCHDOG") && replica.hasActiveGuest()) {
+            hasNewExpiry = true;
+        } else if (name.equals("RESET") && replica.hasActiveGuest()) {
+            health = health.afterReset();
+            hasNewExpiry = false;
+            hasNewReset = true;
+            expiry = Optional.empty();
+        }
+    }
 
- synchronized Optional<String> problem() { return expiry.or(health::problem); }
+    synchronized Optional<String> problem() {
+        return expiry.or(health::problem);
+    }
 
- /** Does nothing while the previous probe is still running. */
- public void probeAsync(VmSpec spec, BooleanSupplier isExcusedByCluster) {
-  startOverIfChanged(spec.healthCheck().map(HealthCheck::target));
-  if (spec.healthCheck().isPresent() && isProbing.compareAndSet(false, true)) {
-   Thread.ofVirtual().name("health-" + spec.name()).start(() -> {
-    try { probe(spec, () -> isExcusedByCluster.getAsBoolean() || isHeldUp()); } finally { isProbing.set(false); }
-   });
-  }
- }
+    /** Does nothing while the previous probe is still running. */
+    public void probeAsync(VmSpec spec, BooleanSupplier isExcusedByCluster) {
+        startOverIfChanged(spec.healthCheck().map(HealthCheck::target));
+        if (spec.healthCheck().isPresent() && isProbing.compareAndSet(false, true)) {
+            Thread.ofVirtual()
+                    .name("health-" + spec.name())
+                    .start(() -> {
+                        try {
+                            probe(spec, () -> isExcusedByCluster.getAsBoolean() || isHeldUp());
+                        } finally {
+                            isProbing.set(false);
+                        }
+                    });
+        }
+    }
 
- private synchronized void startOverIfChanged(Optional<String> newTarget) {
-  if (!newTarget.equals(target)) {
-   target = newTarget;
-   health = GuestHealth.UNPROVEN;
-   lastProbe = TimeMark.now();
-  }
- }
+    private synchronized void startOverIfChanged(Optional<String> newTarget) {
+        if (!newTarget.equals(target)) {
+            target = newTarget;
+            health = GuestHealth.UNPROVEN;
+            lastProbe = TimeMark.now();
+        }
+    }
 
- private void probe(VmSpec spec, BooleanSupplier isExcused) {
-  var check = spec.healthCheck().orElseThrow();
-  if (check.type() == HealthCheck.Type.WATCHDOG) {
-   updateExpiry(check, isExcused.getAsBoolean());
-   return;
-  }
-  var result = check.type() == HealthCheck.Type.AGENT ? GuestProbes.agent(replica.files().agentSocket())
-    : GuestProbes.tcp(check.address().or(spec::firstAddress).orElseThrow(), check.port().orElseThrow(), spec.nics());
-  onResult(check, result instanceof GuestHealth.Failed && isExcused.getAsBoolean() ? new GuestHealth.Excused() : result);
- }
+    private void probe(VmSpec spec, BooleanSupplier isExcused) {
+        var check = spec.healthCheck().orElseThrow();
+        if (check.type() == HealthCheck.Type.WATCHDOG) {
+            updateExpiry(check, isExcused.getAsBoolean());
+            return;
+        }
+        var result =
+                check.type() == HealthCheck.Type.AGENT
+                        ? GuestProbes.agent(replica.files().agentSocket())
+                        : GuestProbes.tcp(
+                                check.address().or(spec::firstAddress).orElseThrow(),
+                                check.port().orElseThrow(),
+                                spec.nics());
+        onResult(
+                check,
+                result instanceof GuestHealth.Failed && isExcused.getAsBoolean()
+                        ? new GuestHealth.Excused()
+                        : result);
+    }
 
- private synchronized void onResult(HealthCheck check, GuestHealth.Probe result) {
-  if (target.equals(Optional.of(check.target()))) {
-   health = health.after(check, result, lastProbe.elapsed());
-   lastProbe = TimeMark.now();
-  }
- }
+    private synchronized void onResult(HealthCheck check, GuestHealth.Probe result) {
+        if (target.equals(Optional.of(check.target()))) {
+            health = health.after(check, result, lastProbe.elapsed());
+            lastProbe = TimeMark.now();
+        }
+    }
 
- /** Returns whether this server keeps the guest from running at full speed. */
- private boolean isHeldUp() {
-  var qmp = replica.qmp();
-  try {
-   return qmp == null || replica.watchdogs().isPaused() || replica.isFreezeInProgress() || replica.guestRunState().filter(RUNNING_STATES::contains).isEmpty()
-     || Await.result(qmp.execute("query-migrate", Replica.COMMAND_TIMEOUT)).path("status").asText().equals("active");
-  } catch (QmpException _) { return true; }
- }
+    /** Returns whether this server keeps the guest from running at full speed. */
+    private boolean isHeldUp() {
+        var qmp = replica.qmp();
+        try {
+            return qmp == null
+                    || replica.watchdogs().isPaused()
+                    || replica.isFreezeInProgress()
+                    || replica.guestRunState().filter(RUNNING_STATES::contains).isEmpty()
+                    || Await.result(qmp.execute("query-migrate", Replica.COMMAND_TIMEOUT))
+                            .path("status")
+                            .asText()
+                            .equals("active");
+        } catch (QmpException _) {
+            return true;
+        }
+    }
 
- /** The verdict is kept in a file, because QEMU reports an expiry only once. */
- private synchronized void updateExpiry(HealthCheck check, boolean isExcused) {
-  var file = replica.files().healthVerdict();
-  try {
-   if (hasNewExpiry) {
-    expiry = Optional.of(isExcused || wasExcused ? EXCUSED_EXPIRY : check.describeHang("the guest stopped resetting its timer"));
-    Files.writeString(file, expiry.get());
-   } else if (hasNewReset) { Files.deleteIfExists(file); }
-   else if (expiry.isEmpty() && Files.exists(file)) { expiry = Optional.of(Files.readString(file)).filter(text -> !text.isEmpty()); }
-   hasNewReset = false;
-  } catch (IOException e) { log.warn("{}: cannot update {}", replica.replicaId(), file, e); }
-  hasNewExpiry = false;
-  wasExcused = isExcused;
- }
+    /** The verdict is kept in a file, because QEMU reports an expiry only once. */
+    private synchronized void updateExpiry(HealthCheck check, boolean isExcused) {
+        var file = replica.files().healthVerdict();
+        try {
+            if (hasNewExpiry) {
+                expiry =
+                        Optional.of(
+                                isExcused || wasExcused
+                                        ? EXCUSED_EXPIRY
+                                        : check.describeHang(
+                                                "the guest stopped resetting its timer"));
+                Files.writeString(file, expiry.get());
+            } else if (hasNewReset) {
+                Files.deleteIfExists(file);
+            } else if (expiry.isEmpty() && Files.exists(file)) {
+                expiry = Optional.of(Files.readString(file)).filter(text -> !text.isEmpty());
+            }
+            hasNewReset = false;
+        } catch (IOException e) {
+            log.warn("{}: cannot update {}", replica.replicaId(), file, e);
+        }
+        hasNewExpiry = false;
+        wasExcused = isExcused;
+    }
 }

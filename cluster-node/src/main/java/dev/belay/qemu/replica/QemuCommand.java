@@ -45,7 +45,8 @@ public final class QemuCommand {
     public static final int MAX_DISKS = 20;
     private static final int FIRST_NIC_SLOT = 0x4;
     private static final int FIRST_DISK_SLOT = 0x8;
-    private static final String PANIC_SLOT = "0x3"; private static final String WATCHDOG_SLOT = "0x19";
+    private static final String PANIC_SLOT = "0x3";
+    private static final String WATCHDOG_SLOT = "0x19";
     private static final String AGENT_SLOT = "0x1e";
     private static final String VIDEO_SLOT = "0x2";
     private static final String SATA_SLOT = "0x1c";
@@ -200,8 +201,15 @@ public final class QemuCommand {
         hardware.generationId()
                 .ifPresent(id -> args.addAll(List.of("-device", "vmgenid,guid=" + id)));
         if (spec.hasWatchdogDevice()) {
-// QEMU only reports an expiry. The VM's coordinator decides about a restart.
-args.addAll(List.of("-action", "watchdog=none", "-device", "i6300esb,id=watchdog0,addr=" + WATCHDOG_SLOT)); } if (hardware.hasRng()) {
+            // QEMU only reports an expiry. The VM's coordinator decides about a restart.
+            args.addAll(
+                    List.of(
+                            "-action",
+                            "watchdog=none",
+                            "-device",
+                            "i6300esb,id=watchdog0,addr=" + WATCHDOG_SLOT));
+        }
+        if (hardware.hasRng()) {
             args.addAll(List.of("-device", "virtio-rng-pci,id=rng0,addr=" + RNG_SLOT));
         }
         if (spec.tpmDiskIndex().isPresent()) {

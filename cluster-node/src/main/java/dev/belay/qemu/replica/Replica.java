@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.spec.HealthCheck;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.guest.GuestCrashDetector;
@@ -62,7 +62,8 @@ public final class Replica {
     private final GuestSuspendHandler suspendHandler;
     private final PowerButton powerButton = new PowerButton(this);
     private final GuestClock guestClock = new GuestClock(this);
-    private final GuestHealthMonitor health = new GuestHealthMonitor(this); private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
+    private final GuestHealthMonitor health = new GuestHealthMonitor(this);
+    private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
     private final GuestChannelFactory channels = new GuestChannelFactory(this, pauseTracker);
     private final GuestCdDrives cdDrives = new GuestCdDrives(this);
     private final LeaseExemption leaseExemption = new LeaseExemption(this);
@@ -171,9 +172,11 @@ public final class Replica {
         return libvirt;
     }
 
-    public GuestHealthMonitor health() { return health; }
+    public GuestHealthMonitor health() {
+        return health;
+    }
 
-public TpmSaver tpmSaver() {
+    public TpmSaver tpmSaver() {
         return tpmSaver;
     }
 
@@ -363,10 +366,15 @@ public TpmSaver tpmSaver() {
      */
     public Optional<String> problem() {
         var other = problemBesidesHealthCheck();
-// A failed check comes first, because it can restart the VM.
-return health.problem().filter(problem -> isRunning() && (other.isEmpty() || HealthCheck.isFailure(problem))).or(() -> other); }
+        // A failed check comes first, because it can restart the VM.
+        return health.problem()
+                .filter(problem ->
+                        isRunning() && (other.isEmpty() || HealthCheck.isFailure(problem)))
+                .or(() -> other);
+    }
 
-private Optional<String> problemBesidesHealthCheck() { return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
+    private Optional<String> problemBesidesHealthCheck() {
+        return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
                 ? guestEvents
                         .problem()
                         .or(libvirt::externalChangeWarning)
@@ -551,7 +559,8 @@ private Optional<String> problemBesidesHealthCheck() { return isRunning() && (!i
             suspendHandler.wake();
         }
         guestClock.onQmpEvent(name, System.nanoTime());
-        pauseTracker.onQmpEvent(name); health.onQmpEvent(name);
+        pauseTracker.onQmpEvent(name);
+        health.onQmpEvent(name);
     }
 
     /**

@@ -285,6 +285,8 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         }
     }
 
-/** Exists from the expiry of the watchdog device until the guest reboots. */
-public Path healthVerdict() { return dir.resolve("health"); }
+    /** Exists from the expiry of the watchdog device until the guest reboots. */
+    public Path healthVerdict() {
+        return dir.resolve("health");
+    }
 }

@@ -379,16 +379,43 @@ class VmChangeApiTest {
         assertThat(node.cluster.vms()).containsExactly(vm);
     }
 
-@Test void refusesHealthChecksThatCanNeverPass() {
-Map.of("{type: agent}", "set guestAgent: yes", "{type: tcp}", "port", "{type: tcp, port: 80}", "address is unknown", "{type: tcp, port: 80, address: 127.0.0.1}", "not an IP address at which", "{type: tcp, port: 80, address: web.example}", "not an IP address", "{type: watchdog, port: 80}", "only to type: tcp", "{restart: yes}", "type")
- .forEach((check, cause) -> { var refusal = sendYaml("POST", VMS_PATH, spec(128, 64) + "nics: [{bridge: br0}]\nhealthCheck: " + check);
- assertThat(refusal.status()).as(check).isEqualTo(422); assertThat(errorDetail(refusal)).contains(cause); }); }
+    @Test
+    void refusesHealthChecksThatCanNeverPass() {
+        Map.of(
+                        "{type: agent}",
+                        "set guestAgent: yes",
+                        "{type: tcp}",
+                        "port",
+                        "{type: tcp, port: 80}",
+                        "address is unknown",
+                        "{type: tcp, port: 80, address: 127.0.0.1}",
+                        "not an IP address at which",
+                        "{type: tcp, port: 80, address: web.example}",
+                        "not an IP address",
+                        "{type: watchdog, port: 80}",
+                        "only to type: tcp",
+                        "{restart: yes}",
+                        "type")
+                .forEach((check, cause) -> {
+                    var refusal =
+                            sendYaml(
+                                    "POST",
+                                    VMS_PATH,
+                                    spec(128, 64) + "nics: [{bridge: br0}]\nhealthCheck: " + check);
+                    assertThat(refusal.status()).as(check).isEqualTo(422);
+                    assertThat(errorDetail(refusal)).contains(cause);
+                });
+    }
 
-@Test void healthCheckChangesWhileVmRunsUnlessItAddsADevice() {
-var base = spec(128, 64) + "guestAgent: yes\n";
-assertThat(sendYaml("POST", VMS_PATH, base).body().has("healthCheck")).isFalse();
-var changed = sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: agent}").body();
-assertThat(changed.at("/healthCheck/timeoutSeconds").asInt()).isEqualTo(120);
-assertThat(node.send("PUT", WEB_PATH, "application/json", changed.toString()).status()).isEqualTo(202);
-assertThat(errorDetail(sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: watchdog}"))).contains("stopped to change its watchdog device"); }
+    @Test
+    void healthCheckChangesWhileVmRunsUnlessItAddsADevice() {
+        var base = spec(128, 64) + "guestAgent: yes\n";
+        assertThat(sendYaml("POST", VMS_PATH, base).body().has("healthCheck")).isFalse();
+        var changed = sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: agent}").body();
+        assertThat(changed.at("/healthCheck/timeoutSeconds").asInt()).isEqualTo(120);
+        assertThat(node.send("PUT", WEB_PATH, "application/json", changed.toString()).status())
+                .isEqualTo(202);
+        assertThat(errorDetail(sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: watchdog}")))
+                .contains("stopped to change its watchdog device");
+    }
 }

@@ -1,29 +1,66 @@
 package dev.belay.persistence.kryo;
 
+import static dev.belay.persistence.kryo.KryoTypes.since;
+
 import dev.belay.decision.capacity.CapacityPolicy;
+import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.model.spec.HealthCheck;
-import dev.belay.decision.link.ClusterLinks;
-import static dev.belay.persistence.kryo.KryoTypes.since;
 
 /** Registers the Kryo types of cluster-wide features, with the class IDs 940 to 979. */
 final class ClusterFeatureTypes {
- private ClusterFeatureTypes() {}
+    private ClusterFeatureTypes() {}
 
- static void register(KryoTypes.Registry registry) {
-  registerLinks(registry); registerShutdown(registry); registry.persisted(970, "cluster.state.CapacityPolicy/1", CapacityPolicy.class, since(4));
-registry.persisted(971, "cluster.CapacityPolicySet/1", CapacityPolicy.CapacityPolicySet.class, since(4)); registry.nested(972, CapacityPolicy.SetCapacityPolicy.class, since(4)); registry.nested(950, HealthCheck.class, since(4)); registry.nested(951, HealthCheck.Type.class, since(4));
- }
+    static void register(KryoTypes.Registry registry) {
+        registerLinks(registry);
+        registerShutdown(registry);
+        registry.persisted(970, "cluster.state.CapacityPolicy/1", CapacityPolicy.class, since(4));
+        registry.persisted(
+                971,
+                "cluster.CapacityPolicySet/1",
+                CapacityPolicy.CapacityPolicySet.class,
+                since(4));
+        registry.nested(972, CapacityPolicy.SetCapacityPolicy.class, since(4));
+        registry.nested(950, HealthCheck.class, since(4));
+        registry.nested(951, HealthCheck.Type.class, since(4));
+    }
 
- private static void registerLinks(KryoTypes.Registry registry) {
-  registry.persisted(940, "cluster.state.Links/1", ClusterLinks.class, since(4));
-  registry.persisted(941, "cluster.LinkSaved/1", ClusterLinks.LinkSaved.class, since(4));
-  registry.persisted(942, "cluster.LinkRemoved/1", ClusterLinks.LinkRemoved.class, since(4));
-registry.nested(943, ClusterLinks.Link.class, since(4));
-registry.nested(944, ClusterLinks.NodeAddress.class, since(4));
-registry.nested(945, ClusterLinks.AddLink.class, since(4));
-registry.nested(946, ClusterLinks.RemoveLink.class, since(4));
-registry.nested(947, ClusterLinks.ReportLinkAddress.class, since(4));
-}
-private static void registerShutdown(KryoTypes.Registry registry) { registry.persisted(955, "cluster.state.Shutdown/1", ClusterShutdown.class, since(4));registry.persisted(956, "cluster.ShutdownBegan/1", ClusterShutdown.ShutdownBegan.class, since(4));registry.persisted(957, "cluster.ShutdownVmsRecorded/1", ClusterShutdown.ShutdownVmsRecorded.class, since(4));registry.persisted(958, "cluster.ShutdownNodeReported/1", ClusterShutdown.ShutdownNodeReported.class, since(4));registry.persisted(959, "cluster.ShutdownAdvanced/1", ClusterShutdown.ShutdownAdvanced.class, since(4));registry.nested(960, ClusterShutdown.Phase.class, since(4));registry.nested(961, ClusterShutdown.Participant.class, since(4));registry.nested(962, ClusterShutdown.BeginShutdown.class, since(4));registry.nested(963, ClusterShutdown.CancelShutdown.class, since(4));registry.nested(964, ClusterShutdown.RememberVms.class, since(4));registry.nested(965, ClusterShutdown.ReportParticipant.class, since(4));registry.nested(966, ClusterShutdown.AdvanceShutdown.class, since(4));}
+    private static void registerLinks(KryoTypes.Registry registry) {
+        registry.persisted(940, "cluster.state.Links/1", ClusterLinks.class, since(4));
+        registry.persisted(941, "cluster.LinkSaved/1", ClusterLinks.LinkSaved.class, since(4));
+        registry.persisted(942, "cluster.LinkRemoved/1", ClusterLinks.LinkRemoved.class, since(4));
+        registry.nested(943, ClusterLinks.Link.class, since(4));
+        registry.nested(944, ClusterLinks.NodeAddress.class, since(4));
+        registry.nested(945, ClusterLinks.AddLink.class, since(4));
+        registry.nested(946, ClusterLinks.RemoveLink.class, since(4));
+        registry.nested(947, ClusterLinks.ReportLinkAddress.class, since(4));
+    }
+
+    private static void registerShutdown(KryoTypes.Registry registry) {
+        registry.persisted(955, "cluster.state.Shutdown/1", ClusterShutdown.class, since(4));
+        registry.persisted(
+                956, "cluster.ShutdownBegan/1", ClusterShutdown.ShutdownBegan.class, since(4));
+        registry.persisted(
+                957,
+                "cluster.ShutdownVmsRecorded/1",
+                ClusterShutdown.ShutdownVmsRecorded.class,
+                since(4));
+        registry.persisted(
+                958,
+                "cluster.ShutdownNodeReported/1",
+                ClusterShutdown.ShutdownNodeReported.class,
+                since(4));
+        registry.persisted(
+                959,
+                "cluster.ShutdownAdvanced/1",
+                ClusterShutdown.ShutdownAdvanced.class,
+                since(4));
+        registry.nested(960, ClusterShutdown.Phase.class, since(4));
+        registry.nested(961, ClusterShutdown.Participant.class, since(4));
+        registry.nested(962, ClusterShutdown.BeginShutdown.class, since(4));
+        registry.nested(963, ClusterShutdown.CancelShutdown.class, since(4));
+        registry.nested(964, ClusterShutdown.RememberVms.class, since(4));
+        registry.nested(965, ClusterShutdown.ReportParticipant.class, since(4));
+        registry.nested(966, ClusterShutdown.AdvanceShutdown.class, since(4));
+    }
 }

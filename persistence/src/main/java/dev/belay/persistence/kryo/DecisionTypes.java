@@ -76,7 +76,8 @@ public final class DecisionTypes implements KryoTypes {
         registerReplicationEvents(registry);
         registerStates(registry);
         registerInputsAndActions(registry);
-        BackupTypes.register(registry); ClusterFeatureTypes.register(registry);
+        BackupTypes.register(registry);
+        ClusterFeatureTypes.register(registry);
     }
 
     private static void registerNestedTypes(Registry registry) {

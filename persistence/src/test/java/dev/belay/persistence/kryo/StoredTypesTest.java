@@ -1,8 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.decision.capacity.CapacityPolicy;
-import dev.belay.decision.shutdown.ClusterShutdown;
-import dev.belay.decision.link.ClusterLinks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -28,6 +25,7 @@ import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.backup.SnapshotRecord;
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.DisarmPeriod;
@@ -37,11 +35,13 @@ import dev.belay.decision.encryption.EncryptionEvent;
 import dev.belay.decision.encryption.EncryptionState;
 import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.Images;
+import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -544,7 +544,8 @@ class StoredTypesTest {
         samples.put(
                 "cluster.BackupRemoved/1",
                 new BackupPlanEvent.BackupRemoved(TIMESTAMP, vm, "id", "pre", "/backup/web-1"));
-        samples.putAll(clusterFeatureSamples()); samples.put("cluster.BackupLocked/1", lock);
+        samples.putAll(clusterFeatureSamples());
+        samples.put("cluster.BackupLocked/1", lock);
         samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(TIMESTAMP, "1"));
         samples.put("cluster.state.BackupLocks/1", new BackupLocks(List.of(lock)));
         samples.putAll(
@@ -877,13 +878,39 @@ class StoredTypesTest {
                         new VmState.GoingSolo(vm, SECONDARY_REPLICA_ID, PRIMARY_REPLICA_ID)));
     }
 
-private static Map<String, Object> clusterFeatureSamples() {
-var samples = new HashMap<String, Object>();
-var link = new ClusterLinks.Link("10.1.0.0/24", true, List.of(new ClusterLinks.NodeAddress(ALPHA, "10.1.0.1")));
-samples.put("cluster.state.Links/1", new ClusterLinks(List.of(link)));
-samples.put("cluster.LinkSaved/1", new ClusterLinks.LinkSaved(TIMESTAMP, link));
-samples.put("cluster.LinkRemoved/1", new ClusterLinks.LinkRemoved(TIMESTAMP, link.subnet()));
-var within = Duration.ofMinutes(5); var vms = List.of(new VmName("web")); var phase = ClusterShutdown.Phase.POWERING_OFF; var node = new ClusterShutdown.Participant(ALPHA, "boot", true);
-samples.put("cluster.state.Shutdown/1", new ClusterShutdown(phase, TIMESTAMP, within, vms, List.of(node)));samples.put("cluster.ShutdownBegan/1", new ClusterShutdown.ShutdownBegan(TIMESTAMP, within));samples.put("cluster.ShutdownVmsRecorded/1", new ClusterShutdown.ShutdownVmsRecorded(TIMESTAMP, vms));samples.put("cluster.ShutdownNodeReported/1", new ClusterShutdown.ShutdownNodeReported(TIMESTAMP, node));samples.put("cluster.ShutdownAdvanced/1", new ClusterShutdown.ShutdownAdvanced(TIMESTAMP, phase)); samples.put("cluster.state.CapacityPolicy/1", new CapacityPolicy(true)); samples.put("cluster.CapacityPolicySet/1", new CapacityPolicy.CapacityPolicySet(TIMESTAMP, true));
-return samples; }
+    private static Map<String, Object> clusterFeatureSamples() {
+        var samples = new HashMap<String, Object>();
+        var link =
+                new ClusterLinks.Link(
+                        "10.1.0.0/24",
+                        true,
+                        List.of(new ClusterLinks.NodeAddress(ALPHA, "10.1.0.1")));
+        samples.put("cluster.state.Links/1", new ClusterLinks(List.of(link)));
+        samples.put("cluster.LinkSaved/1", new ClusterLinks.LinkSaved(TIMESTAMP, link));
+        samples.put(
+                "cluster.LinkRemoved/1", new ClusterLinks.LinkRemoved(TIMESTAMP, link.subnet()));
+        var within = Duration.ofMinutes(5);
+        var vms = List.of(new VmName("web"));
+        var phase = ClusterShutdown.Phase.POWERING_OFF;
+        var node = new ClusterShutdown.Participant(ALPHA, "boot", true);
+        samples.put(
+                "cluster.state.Shutdown/1",
+                new ClusterShutdown(phase, TIMESTAMP, within, vms, List.of(node)));
+        samples.put(
+                "cluster.ShutdownBegan/1", new ClusterShutdown.ShutdownBegan(TIMESTAMP, within));
+        samples.put(
+                "cluster.ShutdownVmsRecorded/1",
+                new ClusterShutdown.ShutdownVmsRecorded(TIMESTAMP, vms));
+        samples.put(
+                "cluster.ShutdownNodeReported/1",
+                new ClusterShutdown.ShutdownNodeReported(TIMESTAMP, node));
+        samples.put(
+                "cluster.ShutdownAdvanced/1",
+                new ClusterShutdown.ShutdownAdvanced(TIMESTAMP, phase));
+        samples.put("cluster.state.CapacityPolicy/1", new CapacityPolicy(true));
+        samples.put(
+                "cluster.CapacityPolicySet/1",
+                new CapacityPolicy.CapacityPolicySet(TIMESTAMP, true));
+        return samples;
+    }
 }

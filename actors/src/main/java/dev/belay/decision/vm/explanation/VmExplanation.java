@@ -1,6 +1,5 @@
 package dev.belay.decision.vm.explanation;
 
-import dev.belay.decision.vm.state.HealthRestarts;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.SyncStage;
@@ -13,6 +12,7 @@ import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -506,7 +506,11 @@ public final class VmExplanation {
         return state instanceof Present s && !ReplicaIds.isDownOrFailingOver(s)
                 ? s.vm().problem()
                         .map(problem ->
-                                "Since %s: %s. %s".formatted(formatProblemTime(problem), problem.description(), HealthRestarts.limitNotice(s.vm(), problem)))
+                                "Since %s: %s. %s"
+                                        .formatted(
+                                                formatProblemTime(problem),
+                                                problem.description(),
+                                                HealthRestarts.limitNotice(s.vm(), problem)))
                         .orElse("")
                 : "";
     }

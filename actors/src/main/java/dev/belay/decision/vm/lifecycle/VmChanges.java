@@ -209,7 +209,11 @@ final class VmChanges {
                 "latency budget",
                 current.latencyBudgetMillis().equals(requested.latencyBudgetMillis()));
         addUnlessEqual(fields, "guest agent", current.guestAgent() == requested.guestAgent());
-        addUnlessEqual(fields, "watchdog device", current.hasWatchdogDevice() == requested.hasWatchdogDevice()); addUnlessEqual(fields, "screen", current.hasScreen() == requested.hasScreen());
+        addUnlessEqual(
+                fields,
+                "watchdog device",
+                current.hasWatchdogDevice() == requested.hasWatchdogDevice());
+        addUnlessEqual(fields, "screen", current.hasScreen() == requested.hasScreen());
         addUnlessEqual(fields, "vapic", current.hasVapic() == requested.hasVapic());
         var currentHardware = current.hardware();
         var requestedHardware = requested.hardware();

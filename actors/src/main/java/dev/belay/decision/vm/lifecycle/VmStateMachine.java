@@ -86,7 +86,8 @@ public final class VmStateMachine {
             case Present s when input instanceof VmInput.GuestDelayed report ->
                     VmSlowPeer.onGuestDelayed(s, context, report);
             case Present s when input instanceof VmInput.GuestHealthReported report ->
-                    VmHungGuest.restartIfDue(s, context, report).orElseGet(() -> VmGuestEvents.onHealthReported(s, context, report));
+                    VmHungGuest.restartIfDue(s, context, report)
+                            .orElseGet(() -> VmGuestEvents.onHealthReported(s, context, report));
             case Present s
                     when input instanceof VmInput.SecondaryReady(var replicaId, _)
                             && !expectedReplicas(s).contains(replicaId) ->

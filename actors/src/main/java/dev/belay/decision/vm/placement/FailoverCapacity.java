@@ -1,12 +1,11 @@
 package dev.belay.decision.vm.placement;
 
-import java.util.OptionalInt;
-import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.ClusterView.Shortage;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
@@ -17,6 +16,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.TreeMap;
 
 /**
@@ -80,7 +80,8 @@ public final class FailoverCapacity {
                         new Shortage(
                                 placedVms.subList(0, Math.min(MAX_LISTED_VMS, placedVms.size())),
                                 Math.max(0, placedVms.size() - MAX_LISTED_VMS),
-                                missingMiB(state.vm(), viewAfterPlacements, excludedServers).orElse(state.spec().memoryMiB())));
+                                missingMiB(state.vm(), viewAfterPlacements, excludedServers)
+                                        .orElse(state.spec().memoryMiB())));
             }
         }
         return shortages;
@@ -98,8 +99,14 @@ public final class FailoverCapacity {
                         .toList());
     }
 
-    /** Returns the least memory that a server lacks to start the VM, or empty if more memory would not help. */
-public static OptionalInt missingMiB(Vm vm, ClusterView viewAfterPlacements, List<PlacementRefusal> excludedServers) { int neededMiB = vm.spec().memoryMiB();return viewAfterPlacements.servers().stream()
+    /**
+     * Returns the least memory that a server lacks to start the VM, or empty if more memory would
+     * not help.
+     */
+    public static OptionalInt missingMiB(
+            Vm vm, ClusterView viewAfterPlacements, List<PlacementRefusal> excludedServers) {
+        int neededMiB = vm.spec().memoryMiB();
+        return viewAfterPlacements.servers().stream()
                 .filter(server ->
                         ServerEligibility.canStartIgnoringQuarantine(
                                 vm, server.withFreeMemory(neededMiB), excludedServers))

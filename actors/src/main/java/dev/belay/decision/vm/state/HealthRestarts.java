@@ -1,45 +1,84 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.model.PairPurpose;
-import dev.belay.decision.Component;
-import java.time.Instant;
-import dev.belay.model.spec.VmSpec;
 import dev.belay.model.spec.HealthCheck;
+import dev.belay.model.spec.VmSpec;
+import java.time.Instant;
 
 /** The conditions for restarting a VM whose {@link HealthCheck} has failed. */
 public final class HealthRestarts {
- private HealthRestarts() {}
+    private HealthRestarts() {}
 
- /** Returns whether a failed probe says nothing about the guest right now (safety rule 38). */
- public static boolean isExcused(VmState.Present state, ClusterView view) {
-  boolean isSteady = state instanceof VmState.Running || state instanceof VmState.Lockstep || (state instanceof VmState.Syncing syncing && syncing.purpose() != PairPurpose.MIGRATION);
-  var vm = state.vm();
-  return !isSteady || !vm.shouldRun() || !vm.jobs().isEmpty() || vm.diskLender().isPresent()
-    || ReplicaIds.current(state).flatMap(replica -> view.server(replica.server())).filter(server -> server.acceptsWork() && !hasFaultyDiskOrUplink(server, state.spec())).isEmpty();
- }
+    /** Returns whether a failed probe says nothing about the guest right now (safety rule 38). */
+    public static boolean isExcused(VmState.Present state, ClusterView view) {
+        boolean isSteady =
+                state instanceof VmState.Running
+                        || state instanceof VmState.Lockstep
+                        || (state instanceof VmState.Syncing syncing
+                                && syncing.purpose() != PairPurpose.MIGRATION);
+        var vm = state.vm();
+        return !isSteady
+                || !vm.shouldRun()
+                || !vm.jobs().isEmpty()
+                || vm.diskLender().isPresent()
+                || ReplicaIds.current(state)
+                        .flatMap(replica -> view.server(replica.server()))
+                        .filter(server ->
+                                server.acceptsWork()
+                                        && !hasFaultyDiskOrUplink(server, state.spec()))
+                        .isEmpty();
+    }
 
- private static boolean hasFaultyDiskOrUplink(ClusterView.ServerView server, VmSpec spec) {
-  return server.components().stream().filter(Component::isUnhealthy).anyMatch(component ->
-    (component.kind() == Component.Kind.DISK && component.health() == Component.Health.FAILED)
-    || (component.kind() == Component.Kind.UPLINK && spec.nics().stream().anyMatch(nic -> nic.bridge().equals(component.name()))));
- }
+    private static boolean hasFaultyDiskOrUplink(ClusterView.ServerView server, VmSpec spec) {
+        return server.components().stream()
+                .filter(Component::isUnhealthy)
+                .anyMatch(component ->
+                        (component.kind() == Component.Kind.DISK
+                                        && component.health() == Component.Health.FAILED)
+                                || (component.kind() == Component.Kind.UPLINK
+                                        && spec.nics().stream()
+                                                .anyMatch(nic ->
+                                                        nic.bridge().equals(component.name()))));
+    }
 
- public static boolean shouldRestart(VmState.Present state, String problem, ClusterView view, Instant now) {
-  return asksForRestart(state.vm(), problem) && !isLimitReached(state.vm(), now) && view.disarmPeriod().isEmpty() && !isExcused(state, view);
- }
+    public static boolean shouldRestart(
+            VmState.Present state, String problem, ClusterView view, Instant now) {
+        return asksForRestart(state.vm(), problem)
+                && !isLimitReached(state.vm(), now)
+                && view.disarmPeriod().isEmpty()
+                && !isExcused(state, view);
+    }
 
- private static boolean asksForRestart(Vm vm, String problem) { return vm.spec().healthCheck().filter(check -> check.restart() && check.isHang(problem)).isPresent(); }
+    private static boolean asksForRestart(Vm vm, String problem) {
+        return vm.spec()
+                .healthCheck()
+                .filter(check -> check.restart() && check.isHang(problem))
+                .isPresent();
+    }
 
- private static boolean isLimitReached(Vm vm, Instant now) {
-  long restarts = vm.failoverReports().stream().filter(report -> HealthCheck.isFailure(report.cause())).filter(report -> report.startedAt().isAfter(now.minus(HealthCheck.RESTART_WINDOW))).count();
-  return restarts >= vm.spec().healthCheck().orElseThrow().maxRestarts();
- }
+    private static boolean isLimitReached(Vm vm, Instant now) {
+        long restarts =
+                vm.failoverReports().stream()
+                        .filter(report -> HealthCheck.isFailure(report.cause()))
+                        .filter(report ->
+                                report.startedAt().isAfter(now.minus(HealthCheck.RESTART_WINDOW)))
+                        .count();
+        return restarts >= vm.spec().healthCheck().orElseThrow().maxRestarts();
+    }
 
- public static boolean isFailing(Vm vm) { return vm.problem().map(Vm.Problem::description).filter(HealthCheck::isFailure).isPresent(); }
+    public static boolean isFailing(Vm vm) {
+        return vm.problem().map(Vm.Problem::description).filter(HealthCheck::isFailure).isPresent();
+    }
 
- /** Returns a sentence and a space if the limit keeps a hung guest from being restarted, and otherwise nothing. */
- public static String limitNotice(Vm vm, Vm.Problem problem) {
-  return asksForRestart(vm, problem.description()) && isLimitReached(vm, problem.since()) ? "It is not restarted, because it has reached maxRestarts for these 24 hours. " : "";
- }
+    /**
+     * Returns a sentence and a space if the limit keeps a hung guest from being restarted, and
+     * otherwise nothing.
+     */
+    public static String limitNotice(Vm vm, Vm.Problem problem) {
+        return asksForRestart(vm, problem.description()) && isLimitReached(vm, problem.since())
+                ? "It is not restarted, because it has reached maxRestarts for these 24 hours. "
+                : "";
+    }
 }

@@ -1,72 +1,148 @@
 package dev.belay.decision.vm.lifecycle;
 
-import dev.belay.decision.Failover;
-import dev.belay.model.DesiredState;
-import dev.belay.decision.Samples;
-import static org.assertj.core.api.Assertions.assertThat;
-import java.util.Optional;
-import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.VmAction;
-import dev.belay.model.spec.NicModel;
-import dev.belay.decision.DiskJob;
-import dev.belay.model.PairPurpose;
-import dev.belay.decision.Component;
-import org.junit.jupiter.api.Test;
-import dev.belay.model.Epoch;
-import dev.belay.decision.vm.state.VmState;
-import java.util.List;
-import dev.belay.decision.Decision;
-import java.time.Duration;
-import dev.belay.model.spec.HealthCheck;
-import dev.belay.decision.vm.state.Vm;
-import dev.belay.model.spec.NicSpec;
-import dev.belay.decision.SyncStage;
-import dev.belay.decision.VmInput;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.NOW;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Component;
+import dev.belay.decision.Decision;
+import dev.belay.decision.DiskJob;
+import dev.belay.decision.Failover;
+import dev.belay.decision.Samples;
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.HealthCheck;
+import dev.belay.model.spec.NicModel;
+import dev.belay.model.spec.NicSpec;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class VmHungGuestTest {
- private static final HealthCheck CHECK = new HealthCheck(HealthCheck.Type.TCP, Optional.of(80), Optional.empty(), 20, 60, true, 2);
- private static final String HANG = CHECK.describeHang("silent");
- private static final Vm VM = Vm.create(Samples.vmWithMirroredDisk().spec().withNics(List.of(new NicSpec("br0", "52:54:00:00:00:01", Optional.empty(), NicModel.VIRTIO, false))).withHealthCheck(Optional.of(CHECK)), DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(Samples.EPOCH_8).withUpToDateDisksOn(ALPHA);
- private static final VmState.Present RUNNING = new VmState.Running(VM, ALPHA_REPLICA);
+    private static final HealthCheck CHECK =
+            new HealthCheck(
+                    HealthCheck.Type.TCP, Optional.of(80), Optional.empty(), 20, 60, true, 2);
+    private static final String HANG = CHECK.describeHang("silent");
+    private static final Vm VM =
+            Vm.create(
+                            Samples.vmWithMirroredDisk()
+                                    .spec()
+                                    .withNics(
+                                            List.of(
+                                                    new NicSpec(
+                                                            "br0",
+                                                            "52:54:00:00:00:01",
+                                                            Optional.empty(),
+                                                            NicModel.VIRTIO,
+                                                            false)))
+                                    .withHealthCheck(Optional.of(CHECK)),
+                            DesiredState.RUNNING,
+                            Epoch.NONE)
+                    .withGrantedEpoch(Samples.EPOCH_8)
+                    .withUpToDateDisksOn(ALPHA);
+    private static final VmState.Present RUNNING = new VmState.Running(VM, ALPHA_REPLICA);
 
- private static boolean restarts(VmState state, VmDecisionContext context, String problem) {
-  var input = new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(problem));
-  var decision = (Decision.Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
-  VmDecisionInvariants.check(state, input, decision);
-  return decision.actions().contains(new VmAction.StopReplica(ALPHA_REPLICA, true));
- }
+    private static boolean restarts(VmState state, VmDecisionContext context, String problem) {
+        var input = new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(problem));
+        var decision =
+                (Decision.Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
+        VmDecisionInvariants.check(state, input, decision);
+        return decision.actions().contains(new VmAction.StopReplica(ALPHA_REPLICA, true));
+    }
 
- private static VmState syncing(PairPurpose purpose) { return new VmState.Syncing(VM, ALPHA_REPLICA, BETA_REPLICA, SyncStage.firstFor(purpose), 0); }
+    private static VmState syncing(PairPurpose purpose) {
+        return new VmState.Syncing(VM, ALPHA_REPLICA, BETA_REPLICA, SyncStage.firstFor(purpose), 0);
+    }
 
- @Test void restartsAloneInLockstepAndDuringADiskSync() {
-  assertThat(List.of(RUNNING, new VmState.Lockstep(VM.withUpToDateDisksOn(ALPHA, Samples.BETA), ALPHA_REPLICA, BETA_REPLICA), syncing(PairPurpose.MIRROR))).allMatch(state -> restarts(state, BOTH_SERVERS_UP, HANG));
- }
+    @Test
+    void restartsAloneInLockstepAndDuringADiskSync() {
+        assertThat(
+                        List.of(
+                                RUNNING,
+                                new VmState.Lockstep(
+                                        VM.withUpToDateDisksOn(ALPHA, Samples.BETA),
+                                        ALPHA_REPLICA,
+                                        BETA_REPLICA),
+                                syncing(PairPurpose.MIRROR)))
+                .allMatch(state -> restarts(state, BOTH_SERVERS_UP, HANG));
+    }
 
- @Test void neverRestartsDuringMigrationBackupOrUplinkFailure() {
-  var view = BOTH_SERVERS_UP.view();
-  var withoutUplink = view.withServer(view.server(ALPHA).orElseThrow().withComponents(List.of(new Component(Component.Kind.UPLINK, "br0", Component.Health.FAILED, ""))));
-  assertThat(restarts(RUNNING, new VmDecisionContext(NOW, "witness", withoutUplink), HANG)).isFalse();
-  assertThat(restarts(syncing(PairPurpose.MIGRATION), BOTH_SERVERS_UP, HANG)).isFalse();
-  assertThat(restarts(new VmState.Running(VM.withJobs(List.of(new DiskJob(DiskJob.Kind.BACKUP, ALPHA_REPLICA, NOW))), ALPHA_REPLICA), BOTH_SERVERS_UP, HANG)).isFalse();
-  assertThat(restarts(RUNNING, FAILOVER_DISARMED, HANG)).isFalse();
- }
+    @Test
+    void neverRestartsDuringMigrationBackupOrUplinkFailure() {
+        var view = BOTH_SERVERS_UP.view();
+        var withoutUplink =
+                view.withServer(
+                        view.server(ALPHA)
+                                .orElseThrow()
+                                .withComponents(
+                                        List.of(
+                                                new Component(
+                                                        Component.Kind.UPLINK,
+                                                        "br0",
+                                                        Component.Health.FAILED,
+                                                        ""))));
+        assertThat(restarts(RUNNING, new VmDecisionContext(NOW, "witness", withoutUplink), HANG))
+                .isFalse();
+        assertThat(restarts(syncing(PairPurpose.MIGRATION), BOTH_SERVERS_UP, HANG)).isFalse();
+        assertThat(
+                        restarts(
+                                new VmState.Running(
+                                        VM.withJobs(
+                                                List.of(
+                                                        new DiskJob(
+                                                                DiskJob.Kind.BACKUP,
+                                                                ALPHA_REPLICA,
+                                                                NOW))),
+                                        ALPHA_REPLICA),
+                                BOTH_SERVERS_UP,
+                                HANG))
+                .isFalse();
+        assertThat(restarts(RUNNING, FAILOVER_DISARMED, HANG)).isFalse();
+    }
 
- @Test void ignoresDoubtsAndVerdictsOfAnEarlierCheck() {
-  assertThat(restarts(RUNNING, BOTH_SERVERS_UP, CHECK.describeDoubt("silent"))).isFalse();
-  assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("80", "8080"))).isFalse();
- }
+    @Test
+    void ignoresDoubtsAndVerdictsOfAnEarlierCheck() {
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, CHECK.describeDoubt("silent"))).isFalse();
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("80", "8080"))).isFalse();
+    }
 
- @Test void limitAppliesFor24Hours() {
-  var restart = new VmEvent.FailoverEnded(NOW, new Failover(1, HANG, ALPHA, Optional.of(ALPHA), NOW, Optional.of(NOW), List.of()));
-  var twice = Samples.applyEvents(RUNNING, List.of(restart, restart));
-  assertThat(restarts(Samples.applyEvents(RUNNING, List.of(restart)), BOTH_SERVERS_UP, HANG)).isTrue();
-  assertThat(restarts(twice, BOTH_SERVERS_UP, HANG)).isFalse();
-  assertThat(restarts(twice, new VmDecisionContext(NOW.plus(Duration.ofHours(25)), "witness", BOTH_SERVERS_UP.view()), HANG)).isTrue();
- }
+    @Test
+    void limitAppliesFor24Hours() {
+        var restart =
+                new VmEvent.FailoverEnded(
+                        NOW,
+                        new Failover(
+                                1,
+                                HANG,
+                                ALPHA,
+                                Optional.of(ALPHA),
+                                NOW,
+                                Optional.of(NOW),
+                                List.of()));
+        var twice = Samples.applyEvents(RUNNING, List.of(restart, restart));
+        assertThat(restarts(Samples.applyEvents(RUNNING, List.of(restart)), BOTH_SERVERS_UP, HANG))
+                .isTrue();
+        assertThat(restarts(twice, BOTH_SERVERS_UP, HANG)).isFalse();
+        assertThat(
+                        restarts(
+                                twice,
+                                new VmDecisionContext(
+                                        NOW.plus(Duration.ofHours(25)),
+                                        "witness",
+                                        BOTH_SERVERS_UP.view()),
+                                HANG))
+                .isTrue();
+    }
 }
