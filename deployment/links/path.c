@@ -20,7 +20,7 @@ static int losses(const struct path *path) {
 
 static void update_statistics(struct path *path, const struct path *freshest) {
   path->silent_ticks = path->has_advanced ? 0 : path->silent_ticks + 1;
-  path->loss += (losses(path) / (2.0 * HISTORY_TICKS) - path->loss) / LOSS_AVERAGING_TICKS;
+  path->loss += (__builtin_popcountll(path->outbound_history) / (double)HISTORY_TICKS - path->loss) / LOSS_AVERAGING_TICKS;
   if (losses(path) >= MAX_EXTRA_LOSSES || freshest->acknowledged_round - path->acknowledged_round >= MAX_LAG_ROUNDS) {
     path->clean_ticks = 0;
   } else if (path->has_advanced && ++path->clean_ticks >= HOLD_RESET_TICKS) {

@@ -9,7 +9,7 @@ enum { TICK_MS = 20, TICKS_PER_SECOND = 1000 / TICK_MS, HISTORY_TICKS = 64, MAX_
 struct path {
   in_addr_t via; // the peer's address on this link
   int socket, device;
-  uint32_t mtu, peer_mtu;
+  int mtu;
 
   // What arrives from the peer. Each probe echoes it. Bit n of a history is set if the probe n rounds earlier was lost.
   uint64_t peer_token, peer_round, inbound_history, peer_clock_offset;

@@ -30,8 +30,7 @@ enum {
 
 // Padded to the path's MTU. A probe also acknowledges the peer's latest probe, so there are no separate replies.
 struct probe {
-  uint32_t magic, mtu;
-  uint64_t token, round, sent_nanos;
+  uint64_t magic, token, round, sent_nanos;
   uint64_t echoed_token, echoed_round, echoed_history;
   uint64_t echoed_nanos; // plus the time until this probe was sent
 };
@@ -85,7 +84,6 @@ static void send_probe(const struct path *path) {
   clock_gettime(CLOCK_REALTIME, &now); // the clock of the kernel's receive timestamps
   packet.probe = (struct probe){
       .magic = MAGIC,
-      .mtu = path->mtu,
       .token = path->token,
       .round = round_number,
       .sent_nanos = to_nanos(now),
@@ -94,11 +92,12 @@ static void send_probe(const struct path *path) {
       .echoed_history = path->inbound_history,
       .echoed_nanos = to_nanos(now) + path->peer_clock_offset,
   };
-  uint32_t mtu = path->peer_mtu >= MIN_MTU && path->peer_mtu < path->mtu ? path->peer_mtu : path->mtu;
-  send(path->socket, &packet, mtu - IP_AND_UDP_HEADER_BYTES, 0);
+  send(path->socket, &packet, path->mtu - IP_AND_UDP_HEADER_BYTES, 0);
 }
 
 static void on_probe(struct path *path, const struct probe *probe, int device, uint64_t received_nanos) {
+  if (probe->token == path->token) return; // this machine has the peer's address too
+
   // Only a machine that receives the probes knows the token. Others must not disturb a working path.
   bool is_verified = probe->echoed_token == path->token && probe->echoed_round <= round_number;
   if (!is_verified && path->acknowledged_round > 0 && path->silent_ticks < TICKS_PER_SECOND) return;
@@ -113,7 +112,6 @@ static void on_probe(struct path *path, const struct probe *probe, int device, u
     return;
   }
   path->peer_round = probe->round;
-  path->peer_mtu = probe->mtu;
   path->peer_clock_offset = probe->sent_nanos - received_nanos;
   if (!is_verified || probe->echoed_round <= path->acknowledged_round) return;
 
@@ -125,15 +123,15 @@ static void on_probe(struct path *path, const struct probe *probe, int device, u
   if (micros < 1e7) path->round_trip_micros += (micros - path->round_trip_micros) / 16; // unless a clock was set
 }
 
-// One line per path: PEER VIA IS_ACTIVE HAS_ANSWERED SILENT_MILLIS LOSS_PERCENT ROUND_TRIP_MICROS
+// One line per path: PEER VIA IS_ACTIVE HAS_ANSWERED SILENT_MILLIS LOSS_PERCENT ROUND_TRIP_MICROS RECEIVING_DEVICE
 static void send_status(const struct sockaddr_in *client) {
   static char text[MAX_PEERS * MAX_LINKS * 96];
   int length = 0;
   FOR_EACH_PEER(peer) FOR_EACH_PATH(path, peer) {
     char address[INET_ADDRSTRLEN], via[INET_ADDRSTRLEN];
-    length += sprintf(text + length, "%s %s %d %d %lu %.0f %.0f\n", inet_ntop(AF_INET, &peer->address, address, sizeof address),
+    length += sprintf(text + length, "%s %s %d %d %lu %.0f %.0f %d\n", inet_ntop(AF_INET, &peer->address, address, sizeof address),
                       inet_ntop(AF_INET, &path->via, via, sizeof via), path == peer->active, path->acknowledged_round > 0,
-                      path->silent_ticks * TICK_MS, 100 * path->loss, path->round_trip_micros);
+                      path->silent_ticks * TICK_MS, 100 * path->loss, path->round_trip_micros, path->device);
   }
   sendto(listener, text, length, 0, client, sizeof *client);
 }

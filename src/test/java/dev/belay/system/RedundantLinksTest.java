@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import java.util.Collections;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -82,7 +83,7 @@ class RedundantLinksTest {
                 cluster.vm("mirrored").path("secondary"),
                 cluster.epoch("twin"),
                 twin.secondary(),
-                cluster.raftLeader());
+                lab.raftTerm("witness"));
     }
 
     private static void assertUnnoticed(Await.Step disruption) throws IOException {
@@ -92,7 +93,7 @@ class RedundantLinksTest {
             writer.awaitMoreReplies(20);
             twin.awaitReplies();
         }
-        assertThat(roles()).as("epochs, secondaries and the Raft leader").isEqualTo(before);
+        assertThat(roles()).as("epochs, secondaries and the Raft term").isEqualTo(before);
     }
 
     private static void breakLinkInUse(String node, LinkFault fault, Direction direction) {
@@ -122,7 +123,7 @@ class RedundantLinksTest {
             assertThat(cluster.belay("cluster encrypt")).contains("is encrypted");
             lab.healLink("alpha", 1);
             awaitAllPathsUp();
-            breakLinkInUse("alpha", LinkFault.CARRIER, Direction.BOTH);
+            cluster.belay("cluster link add --prefer " + subnet); awaitTrafficOn("cl1", "cl0"); cluster.belay("cluster link add " + subnet); awaitTrafficOn("cl0", "cl1"); breakLinkInUse("alpha", LinkFault.CARRIER, Direction.BOTH);
             lab.cutLink("alpha", 1, LinkFault.SILENT, Direction.BOTH);
             awaitConcern("The main cluster link is down");
             assertThat(runOn("alpha", "ip route get " + lab.clusterAddress("bravo")))
@@ -131,7 +132,12 @@ class RedundantLinksTest {
         });
     }
 
-    private static String runOn(String node, String command) throws IOException {
+    /** Reads the NICs' counters, because a tunnel could ignore the routes. */
+private static void awaitTrafficOn(String busyNic, String idleNic) {
+var script = "sent() { cat /sys/class/net/$1/statistics/tx_bytes; }; a=$(sent %1$s) b=$(sent %2$s); sleep 2; echo $((($(sent %1$s) - a) / ($(sent %2$s) - b + 1)))".formatted(busyNic, idleNic);
+await().atMost(TIMEOUT).until(() -> Long.parseLong(runOn(twin.primary(), script)) >= 2); }
+
+private static String runOn(String node, String command) throws IOException {
         return Script.run("ip", "netns", "exec", lab.namespace(node), "sh", "-ec", command);
     }
 
@@ -153,11 +159,11 @@ class RedundantLinksTest {
     /** A network manager removes the address of a NIC without a carrier. */
     @Test
     void nodeRestartsWithoutItsAddressOnAnyNic() throws IOException {
-        var address = lab.clusterAddress("witness") + "/24 dev cl0";
+        var address = lab.clusterAddress("witness") + "/24 dev cl0"; var alphaAddress = lab.clusterAddress("alpha") + "/24 dev cl0";
         try {
             assertUnnoticed(() -> {
-                runOn("witness", "ip address del " + address);
-                awaitConcern("The main cluster link is down");
+                runOn("witness", "ip address del " + address); runOn("alpha", "ip address del " + alphaAddress);
+await().atMost(TIMEOUT).during(Duration.ofSeconds(3)).pollInterval(Duration.ofMillis(500)).until(() -> Collections.frequency(pathStates(), "DOWN") == 6);
             });
             lab.killProcesses("witness");
             runOn(
@@ -167,7 +173,7 @@ class RedundantLinksTest {
             lab.start("witness");
             lab.awaitReady(TIMEOUT);
         } finally {
-            runOn("witness", "ip address add " + address);
+            runOn("witness", "ip address add " + address); runOn("alpha", "ip address add " + alphaAddress);
         }
     }
 

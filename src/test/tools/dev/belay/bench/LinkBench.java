@@ -141,7 +141,7 @@ final class LinkBench implements Callable<Integer> {
                                                 .count()),
                         runs / 100.0),
                 Metric.of(
-                        "faults that caused a failover, resync or new Raft leader",
+                        "faults that caused a failover, resync or election",
                         "",
                         List.of(disruptions),
                         0),
@@ -174,11 +174,7 @@ final class LinkBench implements Callable<Integer> {
         return Stream.concat(
                         vms,
                         Stream.of(
-                                "leader "
-                                        + lab.get("/api/v1/health/ready")
-                                                .orElseThrow()
-                                                .path("journalLeader")
-                                                .asText()))
+                                "term " + lab.raftTerm("witness")))
                 .toList();
     }
 

@@ -28,7 +28,8 @@ record LinkPlan(String ownAddress, List<PeerRoute> routes) {
     static LinkPlan of(ClusterLinks links, ServerName self, Map<ServerName, String> nodeAddresses) {
         var routes = new ArrayList<PeerRoute>();
         nodeAddresses.forEach((peer, address) -> {
-            var shared = links.between(self, peer);
+            // After a change of addresses, an added link may be the main link.
+var shared = links.between(self, peer).stream().filter(name -> links.link(name).filter(link -> link.network().contains(address)).isEmpty()).toList();
             if (!peer.equals(self) && shared.size() > 1) {
                 for (var name : shared) {
                     routes.add(

@@ -1,5 +1,7 @@
 package dev.belay.link;
 
+import static java.util.stream.Collectors.toMap;
+import java.util.Map;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.belay.decision.link.LinkReport;
@@ -32,13 +34,13 @@ record LinkProber(Path program, Path runDir, int port) {
     private static final int STATUS_TIMEOUT_MILLIS = 1000;
     private static final int MAX_STATUS_BYTES = 32 * 1024;
     private static final Pattern STATUS_LINE =
-            Pattern.compile("(?m)^(\\S+) (\\S+) ([01]) ([01]) (\\d{1,18}) (\\d{1,3}) (\\d{1,9})$");
+            Pattern.compile("(?m)^(\\S+) (\\S+) ([01]) ([01]) (\\d{1,18}) (\\d{1,3}) (\\d{1,9}) (\\d{1,9})$");
     private static final long DOWN_AFTER_MILLIS = 2000;
 
     /** The peer may start its prober a little later. */
     private static final long FIRST_ANSWER_MILLIS = 5000;
 
-    private static final int LOSSY_PERCENT = 3;
+    private static final int LOSSY_PERCENT = 2;
 
     private Path pidFile() {
         return runDir.resolve("links.pid");
@@ -48,11 +50,9 @@ record LinkProber(Path program, Path runDir, int port) {
         return runDir.resolve("links.log");
     }
 
-    boolean wasStarted() {
-        return Files.exists(pidFile());
-    }
+    boolean isAlive() { return !commandOf(process()).isEmpty(); }
 
-    private ProcessId process() {
+private ProcessId process() {
         try {
             var fields = Files.readString(pidFile()).split(" ", -1);
             return fields.length == 2
@@ -153,7 +153,10 @@ record LinkProber(Path program, Path runDir, int port) {
                 .toList();
     }
 
-    private static LinkPath toPath(ServerName self, LinkPlan.PeerRoute route, MatchResult line) {
+    /** Returns the index of the device on which probes last arrived, by the sender's address. */
+static Map<String, Integer> parseReceivingDevices(String status) { return STATUS_LINE.matcher(status).results().filter(line -> line.group(4).equals("1") && Long.parseLong(line.group(5)) < DOWN_AFTER_MILLIS).collect(toMap(line -> line.group(2), line -> Integer.parseInt(line.group(8)), (first, _) -> first)); }
+
+private static LinkPath toPath(ServerName self, LinkPlan.PeerRoute route, MatchResult line) {
         int lossPercent = Integer.parseInt(line.group(6));
         var state = state(line.group(4).equals("1"), Long.parseLong(line.group(5)), lossPercent);
         boolean isDown = state == LinkReport.State.DOWN;

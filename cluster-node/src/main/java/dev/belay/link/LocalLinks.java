@@ -50,7 +50,7 @@ public final class LocalLinks {
     private ClusterLinks savedLinks = ClusterLinks.NONE;
     private TimeMark nextRefresh = TimeMark.now();
     private int unansweredQueries;
-    private boolean isTornDown;
+    private boolean isTornDown; private boolean hasApplied;
     private LinkPlan plan = LinkPlan.NONE;
     private volatile List<NicAddress> nics = List.of();
     private volatile List<LinkPath> paths = List.of();
@@ -79,14 +79,11 @@ public final class LocalLinks {
                     "using only the main link until the cluster log is available: {}",
                     e.getMessage());
         }
-        // After a restart of the process, everything is still in place, and the lease is more
-        // urgent.
-        if (!prober.isRunning(currentPlan())) {
-            reconcile();
-        }
-    }
+        if (links.links().isEmpty()) { return; }
+// After a restart of the process, everything is still in place, and the lease is more urgent.
+if (prober.isAlive()) { refreshNics(); } else { reconcile(); } }
 
-    public synchronized void setLinks(ClusterLinks newLinks) {
+public synchronized void setLinks(ClusterLinks newLinks) {
         if (!isTornDown && !newLinks.equals(links)) {
             links = newLinks;
             nextRefresh = TimeMark.now();
@@ -103,14 +100,8 @@ public final class LocalLinks {
     /** Repairs any deviation from the links, and reads their state. Call this every second. */
     public synchronized void reconcile() {
         try {
-            apply(currentPlan());
-            readStatus();
-            if (!links.equals(savedLinks)) {
-                SavedLinks.write(savedFile, links);
-                savedLinks = links;
-            }
-            problem = "";
-        } catch (IOException e) {
+            try { apply(currentPlan()); } finally { save(); }
+problem = readStatus();} catch (IOException e) {
             if (problem.isEmpty()) {
                 LOG.error("cannot set up the cluster links; will retry: {}", e.getMessage());
             }
@@ -119,12 +110,16 @@ public final class LocalLinks {
         }
     }
 
-    private LinkPlan currentPlan() {
+    private void save() throws IOException { if (!links.equals(savedLinks)) { SavedLinks.write(savedFile, links); savedLinks = links; } }
+
+private LinkPlan currentPlan() throws IOException {
         if (links.links().isEmpty()) {
             return LinkPlan.NONE;
         }
         nodeAddresses.keySet().removeIf(name -> nodes.node(name).isEmpty());
-        nodes.nodes().forEach(this::resolve);
+        for (var node : nodes.nodes()) { resolve(node);
+// The name server may be behind the dead link, so the previous process's prober must stay.
+if (!hasApplied && !nodeAddresses.containsKey(node.name()) && prober.isAlive()) { throw new IOException("cannot resolve " + node.address()); } }
         return LinkPlan.of(links, nodes.self(), nodeAddresses);
     }
 
@@ -157,7 +152,7 @@ public final class LocalLinks {
         boolean mustReplaceProber =
                 isNeeded
                         ? !prober.isRunning(newPlan)
-                        : (prober.wasStarted() || !plan.equals(newPlan));
+                        : (!hasApplied || !plan.equals(newPlan)); hasApplied = true;
         plan = newPlan;
         if (mustReplaceProber) {
             prober.stop();
@@ -172,7 +167,8 @@ public final class LocalLinks {
         return links.links().stream().anyMatch(link -> link.network().contains(nic.address()));
     }
 
-    private void readStatus() throws IOException {
+    /** Returns any problem that the probes reveal. */
+private String readStatus() throws IOException {
         var status = plan.equals(LinkPlan.NONE) ? Optional.of("") : prober.queryStatus();
         if (status.isPresent()) {
             unansweredQueries = 0;
@@ -182,13 +178,11 @@ public final class LocalLinks {
                     .forEach(path ->
                             LOG.info("traffic to {} uses the link {}", path.to(), path.link()));
             paths = newPaths;
-        } else if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) {
-            prober.stop();
-            throw new IOException("the link prober does not answer");
-        }
-    }
+return LocalNics.findCrossedLink(nics, LinkProber.parseReceivingDevices(status.get())).orElse(""); }
+if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) { prober.stop(); throw new IOException("the link prober does not answer"); }
+return problem; }
 
-    private boolean wasInUse(LinkPath path) {
+private boolean wasInUse(LinkPath path) {
         return paths.stream()
                 .anyMatch(old ->
                         old.inUse()
@@ -206,14 +200,9 @@ public final class LocalLinks {
         return nics.stream().map(NicAddress::address).filter(subnet::contains).findFirst();
     }
 
-    public LinkReport report() {
-        resolve(nodes.selfNode());
-        try {
-            nics = LocalNics.list();
-        } catch (IOException e) {
-            LOG.debug("reporting the previous addresses", e);
-        }
-        return new LinkReport(
+    private void refreshNics() { try { nics = LocalNics.list(); } catch (IOException e) { LOG.debug("keeping the previous addresses", e); } }
+
+public LinkReport report() { resolve(nodes.selfNode()); refreshNics();return new LinkReport(
                 nodes.self().value(),
                 nodeAddresses.getOrDefault(nodes.self(), ""),
                 nics,

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import java.util.OptionalInt;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.os.PeriodicTask;
@@ -41,7 +42,7 @@ public final class LocalTunnel {
      * Starts the tunnel and blocks until it is up or has failed, so that the node sends no cluster
      * traffic before then.
      */
-    static Tunnel start(NodeSettings settings) {
+    static Tunnel start(NodeSettings settings, OptionalInt addedLinkMtu) {
         var lastResolvedAddress = new AtomicReference<>(settings.self().address());
         Supplier<String> localAddress =
                 () ->
@@ -69,7 +70,7 @@ public final class LocalTunnel {
                                                 .map(peer::withAddress)
                                                 .orElse(peer))
                                 .toList());
-        tunnel.start();
+        tunnel.setAddedLinkMtu(addedLinkMtu); tunnel.start();
         if (HostAddress.isIpv4(settings.self().address())) {
             TunnelAddressCheck.run(LocalTunnel::runCommand, settings.self().address());
         }

@@ -135,7 +135,7 @@ public final class RunningNode {
         var links = new LocalLinks(settings, LocalTunnel::runCommand);
         links.start();
         // Encryption must be set up before anything is sent to other nodes.
-        var tunnel = LocalTunnel.start(settings);
+        var tunnel = LocalTunnel.start(settings, links.smallestMtu());
         // Renew the lease through other nodes until the local journal is up. The journal starts so
         // slowly that the lease could otherwise expire.
         var leaseAuthority =

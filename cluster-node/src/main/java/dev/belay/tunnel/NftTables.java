@@ -12,7 +12,7 @@ import java.time.Duration;
  * Checks whether an nftables table exists. The check runs every second, so it uses netlink directly
  * instead of spawning {@code nft}.
  */
-final class NftTables {
+public final class NftTables {
     private static final int AF_NETLINK = 16;
     private static final int NETLINK_NETFILTER = 12;
 
@@ -33,7 +33,7 @@ final class NftTables {
 
     private NftTables() {}
 
-    static boolean exists(String table) throws IOException {
+    public static boolean exists(String table) throws IOException {
         var name = (table + "\0").getBytes(US_ASCII);
         int length = HEADER_BYTES + 4 + (name.length + 3 & ~3);
         var request = ByteBuffer.allocate(length).order(ByteOrder.nativeOrder());

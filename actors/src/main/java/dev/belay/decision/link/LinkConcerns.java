@@ -28,9 +28,9 @@ public final class LinkConcerns {
                         Concern.notice(
                                 "link-prober/" + report.node(),
                                 Concern.Kind.NETWORK,
-                                report.node() + " cannot switch between cluster links",
+                                "The cluster links of %s are not redundant".formatted(report.node()),
                                 report.problem(),
-                                "Check that node's log: journalctl -u belay-node"));
+                                "Correct this, then run: belay cluster links"));
             }
         }
         survey.paths().stream()

@@ -7,7 +7,7 @@ import java.util.Optional;
  * What one node knows about its links.
  *
  * @param nodeAddress its IPv4 address on the main link; empty if it has none
- * @param problem why it cannot probe its links; otherwise empty
+ * @param problem why its links may not work; otherwise empty
  */
 public record LinkReport(
         String node,
@@ -21,7 +21,7 @@ public record LinkReport(
     }
 
     public record NicAddress(String device, String address, int prefixLength, int mtu) {
-        Subnet network() {
+        public Subnet network() {
             return Subnet.of(address, prefixLength);
         }
     }
