@@ -45,15 +45,17 @@ class ClusterShutdownTest {
                 .isEqualTo(201);
     }
 
-    private static void awaitAllOff() {
-        await().atMost(Duration.ofMinutes(5))
+    private static String shutdownCommand(String within) { return "%s cluster shutdown --within %s --api %s".formatted(Path.of("../../belay").toAbsolutePath(), within, lab.apiUri("alpha")); }
+
+private static void awaitAllOff() {
+        await().atMost(Duration.ofMinutes(2))
                 .until(() -> lab.nodes().stream().noneMatch(lab::isPoweredOn));
     }
 
     private static void assertOnlyRunningVmsReturn() {
         cluster.awaitReachable(db);
         cluster.awaitReachable(web);
-        cluster.awaitField("web", "state", "Running");
+        cluster.awaitField("web", "state", "Running"); cluster.awaitField("db", "state", "Running");
         assertThat(cluster.vm("idle").path("desired").asText()).isEqualTo("STOPPED");
         assertThat(lab.get(SHUTDOWN).orElseThrow().path("phase").asText()).isEqualTo("NONE");
     }
@@ -85,10 +87,7 @@ class ClusterShutdownTest {
         assertThat(db.runShell("echo unflushed >/data/note && echo ok")).isEqualTo("ok");
         try (var ups = new SimulatedUps(directory)) {
             ups.start(
-                    "%s cluster shutdown --within 5m --api %s"
-                            .formatted(
-                                    Path.of("../../belay").toAbsolutePath(), lab.apiUri("alpha")));
-            ups.setStatus("OB LB");
+                    shutdownCommand("5m"));ups.setStatus("OB LB");
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(ups.monitorOutput()).contains("shuts down within 300 s"));
@@ -123,43 +122,41 @@ class ClusterShutdownTest {
     }
 
     @Test
-    void deadWitnessAndStubbornGuestDoNotBlockShutdown() throws IOException {
+    void deadWitnessAndStubbornGuestDoNotBlockShutdown(@TempDir Path directory) throws IOException {
         ignorePowerButton(web);
         assertThat(db.runShell("echo clean >/data/note && echo ok")).isEqualTo("ok");
-        lab.cutPower("witness");
-        await().atMost(ClusterDriver.TIMEOUT)
-                .ignoreExceptions()
-                .until(() -> lab.post(SHUTDOWN + "?withinSeconds=60").has("phase"));
-        assertThat(cluster.belay("cluster shutdown"))
-                .as("a second call joins the first")
-                .contains("within 60 s", "All VMs have stopped");
-        awaitAllOff();
-        lab.servers().forEach(lab::start);
+        try (var ups = new SimulatedUps(directory)) { ups.start(shutdownCommand("1m")); lab.cutPower("witness"); ups.setStatus("OB LB");
+await().atMost(ClusterDriver.TIMEOUT).untilAsserted(() -> assertThat(ups.monitorOutput()).contains("shuts down within 60 s"));
+assertThat(cluster.belay("cluster shutdown")).as("a second call joins the first").contains("within 60 s"); awaitAllOff(); }
+lab.servers().forEach(lab::start);
         assertOnlyRunningVmsReturn();
         assertThat(db.runShell("cat /data/note")).isEqualTo("clean");
     }
 
     @Test
     void batteryRunsOutMidway() throws IOException {
-        beginAndStallAtDb();
+        beginAndStallAtDb(300);
         lab.nodes().forEach(lab::cutPower);
         powerOn();
         assertOnlyRunningVmsReturn();
         assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
     }
 
-    private static void beginAndStallAtDb() throws IOException {
+    @Test void nodesPowerOffWithoutQuorum() throws IOException { beginAndStallAtDb(60); lab.powerOffSwitch();
+try { lab.crashNodeProcess("witness"); awaitAllOff(); } finally { lab.powerOnSwitch(); } powerOn(); assertOnlyRunningVmsReturn(); }
+
+private static void beginAndStallAtDb(int seconds) throws IOException {
         ignorePowerButton(db);
-        lab.post(SHUTDOWN);
+        lab.post(SHUTDOWN + "?withinSeconds=" + seconds);
         cluster.awaitField("db", "state", "Stopping");
     }
 
     @Test
     void canceledShutdownStartsVmsAndPowersNothingOff() throws IOException {
-        beginAndStallAtDb();
+        beginAndStallAtDb(300);
         assertThat(RawApi.call(lab, "POST", "/api/v1/vms/idle/start", "").errorText())
                 .contains("during a cluster shutdown");
-        cluster.belay("cluster shutdown --cancel");
+        cluster.belay("cluster shutdown --cancel"); cluster.belay("vm reboot db --kill --wait");
         assertOnlyRunningVmsReturn();
         assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
     }

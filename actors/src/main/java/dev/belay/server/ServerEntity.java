@@ -316,7 +316,8 @@ public final class ServerEntity
                                 .silenceBeforeFencing()
                                 .filter(timeout -> loss.silentFor().compareTo(timeout) >= 0)
                                 .isPresent();
-        if (loss.processDead() || silentTooLong) {
+        // After a power failure, a server that refuses connections is probably still booting.
+if ((loss.processDead() || silentTooLong) && !environment.isClusterShuttingDown()) {
             return ServerInput.FencingMode.IMMEDIATE;
         }
         return environment.needsPowerOff(name)

@@ -68,4 +68,7 @@ public interface ServerEntityEnvironment {
 
     /** Sends the action to its recipient. Delivery is not guaranteed. */
     void dispatch(ServerAction action);
+
+/** Returns true from the beginning of a cluster shutdown until its VMs start again. */
+default boolean isClusterShuttingDown() { return false; }
 }

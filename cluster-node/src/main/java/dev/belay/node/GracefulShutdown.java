@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import dev.belay.decision.shutdown.ShutdownSchedule;
+import java.time.Instant;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
@@ -363,12 +365,11 @@ final class GracefulShutdown {
      * out.
      */
     private static Duration limitOnBattery(ClusterModel model, Duration timeout) {
-        return model.state(Singletons.SHUTDOWN).phase() == ClusterShutdown.Phase.POWERING_OFF
-                ? SIGN_OFF_TIMEOUT
-                : timeout;
-    }
+        var shutdown = model.state(Singletons.SHUTDOWN);
+boolean isLate = shutdown.keepsVmsStopped() && new ShutdownSchedule(shutdown, Duration.between(shutdown.beganAt(), Instant.now())).isKillDue();
+return isLate || shutdown.phase() == ClusterShutdown.Phase.POWERING_OFF ? SIGN_OFF_TIMEOUT : timeout; }
 
-    private ServerState serverState() {
+private ServerState serverState() {
         return model.server(self).orElseGet(ServerState.Unknown::new);
     }
 

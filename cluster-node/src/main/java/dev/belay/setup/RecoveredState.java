@@ -1,5 +1,6 @@
 package dev.belay.setup;
 
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.membership.MemberList;
@@ -33,7 +34,7 @@ final class RecoveredState {
 
     private final Map<String, ServerState> servers = new TreeMap<>();
     private MemberList members = MemberList.EMPTY;
-    private Instant lastChange = Instant.EPOCH;
+    private ClusterShutdown shutdown = ClusterShutdown.NONE; private Instant lastChange = Instant.EPOCH;
 
     RecoveredState(OfflineJournal journal) {
         this.journal = journal;
@@ -55,7 +56,7 @@ final class RecoveredState {
             case ServerEvent change ->
                     servers.put(id, ServerEventApplier.apply(server(id), change));
             case MembershipEvent change -> members = MembershipStateMachine.apply(members, change);
-            default -> {}
+            case ClusterShutdown.Event change -> shutdown = shutdown.apply(change); default -> {}
         }
     }
 
@@ -72,7 +73,9 @@ final class RecoveredState {
                 append(id, RecoveryEvents.stopVm(vm, at));
             }
         }
-        var name = survivor.name();
+        if (shutdown.phase() != ClusterShutdown.Phase.NONE) {
+// Its VMs must not start by themselves (safety rule 36).
+append(Singletons.SHUTDOWN.persistenceId(), List.of(new ClusterShutdown.ShutdownAdvanced(at, ClusterShutdown.Phase.NONE))); } var name = survivor.name();
         var survivorId = PersistenceId.of(ServerEntity.KEY.name(), name.value()).id();
         var lostNames = new LinkedHashSet<>(lostNodes.stream().map(Node::name).toList());
         for (var id : List.copyOf(servers.keySet())) {

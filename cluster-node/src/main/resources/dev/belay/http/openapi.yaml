@@ -1257,7 +1257,7 @@ paths:
       tags: [cluster]
       operationId: shutDownCluster
       x-role: admin
-      summary: Stop all VMs and power off all nodes. A shutdown in progress is left as it is
+      summary: Stop all VMs and power off all nodes. A shutdown in progress can only be shortened
       parameters:
         - {name: withinSeconds, in: query, description: The time until the machines must be off, schema: {type: integer, format: int64, minimum: 60, maximum: 86400, default: 300}}
       responses:

@@ -950,7 +950,7 @@ public final class FakeCluster
                                 new SnapshotRecorder(this, this, backupHistory.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
                         EncryptionFeature.resources(api),
-                        ShutdownFeature.resources(api),
+                        ShutdownFeature.resources(api, _ -> {}),
                         LinkFeature.resources(api, this::surveyLinks),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage, imageTransfer),

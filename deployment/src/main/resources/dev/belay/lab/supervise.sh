@@ -22,6 +22,12 @@ PATH=$folder:$PATH
 
 say() { echo "$(date +%T.%3N) supervisor: $*" >>"$folder/node.log"; }
 
+# With the host's systemctl, a cluster shutdown would power off the host.
+if [ "$(command -v systemctl)" != "$folder/systemctl" ] || ! "$folder/systemctl" is-system-running >/dev/null; then
+  say "cannot execute $folder/systemctl; set BELAY_LAB_HOME to a directory that allows programs"
+  exit 1
+fi
+
 # Completes the node's own `systemctl poweroff`.
 power_off() {
   local namespace pid

@@ -1,5 +1,6 @@
 package dev.belay.feature.shutdown;
 
+import dev.belay.decision.shutdown.ShutdownSchedule;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.shutdown.ClusterShutdown;
@@ -25,20 +26,20 @@ final class LocalPowerOff {
 
     private final NodeContext node;
     private final ShutdownClock clock;
-    private Instant handledShutdown = Instant.MIN;
+    private final PowerOffDeadline deadline; private Optional<ClusterShutdown> deadlineSavedFor = Optional.empty(); private Instant handledShutdown = Instant.MIN;
 
     LocalPowerOff(NodeContext node, ShutdownClock clock) {
         this.node = node;
-        this.clock = clock;
+        this.clock = clock; this.deadline = new PowerOffDeadline(node.settings().dataDir().resolve("power-off-deadline"), node.settings().bootId());
     }
 
     void poll() {
-        clock.read()
-                .filter(reading -> reading.schedule().shutdown().keepsVmsStopped())
-                .ifPresent(this::takePart);
-    }
+var reading = clock.read();
+if (reading.isEmpty()) { if (deadline.isDue()) { powerOff(); } }
+else if (reading.get().schedule().shutdown().keepsVmsStopped()) { takePart(reading.get()); }
+else { deadline.clear(); } }
 
-    private void takePart(ShutdownClock.Reading reading) {
+private void takePart(ShutdownClock.Reading reading) {
         var shutdown = reading.schedule().shutdown();
         var name = node.settings().self().name();
         var bootId = node.settings().bootId();
@@ -51,14 +52,14 @@ final class LocalPowerOff {
             if (!self.hasReturned() && isReadyForVms(name)) {
                 report(shutdown, new Participant(name, self.bootId(), true));
             }
-        } else if (!handledShutdown.equals(shutdown.beganAt())
-                && reading.schedule().isPowerOffDue(mustOutlastOthers(shutdown))) {
-            handledShutdown = shutdown.beganAt();
-            powerOff();
-        }
-    }
+        } else if (!handledShutdown.equals(shutdown.beganAt())) { awaitTurn(reading.schedule()); } }
 
-    private boolean isReadyForVms(ServerName name) {
+private void awaitTurn(ShutdownSchedule schedule) {
+var shutdown = schedule.shutdown();
+if (schedule.isPowerOffDue(mustOutlastOthers(shutdown))) { handledShutdown = shutdown.beganAt(); powerOff(); }
+else if (!deadlineSavedFor.equals(Optional.of(shutdown))) { deadline.save(schedule.untilLatestPowerOff()); deadlineSavedFor = Optional.of(shutdown); } }
+
+private boolean isReadyForVms(ServerName name) {
         return node.model()
                 .view()
                 .server(name)
@@ -86,7 +87,7 @@ final class LocalPowerOff {
                                 Optional.empty()));
     }
 
-    private void powerOff() {
+    private void powerOff() { deadline.clear();
         if (!node.settings().isEnabled("cluster.power-off")) {
             LOG.warn(
                     "cluster shutdown: this machine stays on, because belay.cluster.power-off is false");

@@ -19,7 +19,7 @@ final class ShutdownClock {
     private TimeMark firstSeen = TimeMark.now();
     private TimeMark participantsChanged = TimeMark.now();
     private Duration missedTime = Duration.ZERO;
-    private boolean sawBeginning;
+    private boolean sawBeginning; private Instant requestedHere = Instant.MIN;
 
     /**
      * The shutdown at one moment.
@@ -56,7 +56,6 @@ final class ShutdownClock {
         return Optional.of(
                 new Reading(
                         new ShutdownSchedule(shutdown, missedTime.plus(firstSeen.elapsed())),
-                        sawBeginning,
-                        participantsChanged.elapsed()));
+                        sawBeginning || requestedHere.equals(shutdown.beganAt()), participantsChanged.elapsed()));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.feature.shutdown;
 
+import java.time.Instant;
+import java.util.function.Consumer;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.status.Concern;
@@ -20,7 +22,7 @@ public final class ShutdownFeature {
         node.statusSources()
                 .addConcernSource(() -> concerns(node.reader().state(Singletons.SHUTDOWN)));
         return new Feature(
-                ShutdownFeature::resources,
+                api -> resources(api, clock::onRequested),
                 new PeriodicTask(
                         "shutdown-vms",
                         "coordinate the cluster shutdown",
@@ -31,8 +33,8 @@ public final class ShutdownFeature {
                         new LocalPowerOff(node, clock)::poll));
     }
 
-    public static List<Resource> resources(ApiContext api) {
-        return List.of(new ShutdownResource(api));
+    public static List<Resource> resources(ApiContext api, Consumer<Instant> onRequested) {
+        return List.of(new ShutdownResource(api, onRequested));
     }
 
     private static List<Concern> concerns(ClusterShutdown shutdown) {

@@ -1,5 +1,7 @@
 package dev.belay.feature.shutdown;
 
+import java.time.Instant;
+import java.util.function.Consumer;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.VmState;
@@ -17,7 +19,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /cluster/shutdown}. */
-record ShutdownResource(ApiContext api) implements Resource {
+record ShutdownResource(ApiContext api, Consumer<Instant> onRequested) implements Resource {
     private static final long MIN_SECONDS = 60;
     private static final long DEFAULT_SECONDS = 300;
     private static final long MAX_SECONDS = 24 * 60 * 60;
@@ -67,7 +69,8 @@ record ShutdownResource(ApiContext api) implements Resource {
     private HttpResponse submit(
             HttpRequest request, String description, ClusterShutdown.Input input) {
         var shutdown = api.submit(request, description, Singletons.SHUTDOWN, input);
-        // A client that polls next must not mistake the earlier state for a cancellation.
+        onRequested.accept(shutdown.beganAt());
+// A client that polls next must not mistake the earlier state for a cancellation.
         HandlerGroup.pollUntil(
                 api.limits().requestTimeout(),
                 () ->
