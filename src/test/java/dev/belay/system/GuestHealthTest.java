@@ -55,7 +55,7 @@ class GuestHealthTest {
                                 .isPresent());
         assertThat(cluster.lastFailoverReport(name).path("cause").asText())
                 .contains("health check (" + target + ") failed");
-        assertThat(guest.diskLineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1); assertThat(cluster.overview()).contains(name + " was restarted because it hung");
         cluster.awaitField(name, "protection", "^PROTECTED");
     }
 

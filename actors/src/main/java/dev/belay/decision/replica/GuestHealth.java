@@ -56,26 +56,18 @@ public record GuestHealth(Phase phase, Duration failingFor, Optional<String> pro
             case Passed _ -> new GuestHealth(Phase.PROVEN, Duration.ZERO, Optional.empty());
             case Failed failure when sinceLastProbe.compareTo(MAX_PROBE_GAP) <= 0 ->
                     afterFailure(check, failure, failingFor.plus(sinceLastProbe));
-            case Failed _, Excused _ -> new GuestHealth(phase, Duration.ZERO, problem);
+            case Failed _, Excused _ -> undecided(check, Duration.ZERO);
         };
     }
 
     private GuestHealth afterFailure(HealthCheck check, Failed failure, Duration total) {
-        int limit =
-                phase == Phase.BOOTING
-                        ? Math.max(check.bootSeconds(), check.timeoutSeconds())
-                        : check.timeoutSeconds();
-        // The text stays the same while the failure lasts, because each change is stored as an
-        // event.
-        return new GuestHealth(
-                phase,
-                total,
-                total.toSeconds() < limit
-                        ? problem
-                        : problem.or(() -> Optional.of(describe(check, failure))));
-    }
+        int limit = phase == Phase.BOOTING ? check.bootLimitSeconds() : check.timeoutSeconds();
+return total.toSeconds() < limit ? undecided(check, total) : new GuestHealth(phase, total, Optional.of(describe(check, failure))); }
 
-    private String describe(HealthCheck check, Failed failure) {
+/** An earlier failure stays visible, but no longer justifies a restart. */
+private GuestHealth undecided(HealthCheck check, Duration total) { return new GuestHealth(phase, total, problem.map(_ -> check.describeDoubt("the guest is getting more time"))); }
+
+private String describe(HealthCheck check, Failed failure) {
         var reason = failure.reason();
         if (!failure.isGuestAtFault()) {
             return check.describeDoubt(reason);
@@ -83,9 +75,7 @@ public record GuestHealth(Phase phase, Duration failingFor, Optional<String> pro
         return switch (phase) {
             case PROVEN -> check.describeHang(reason);
             case BOOTING ->
-                    check.describeHang(
-                            reason
-                                    + ", and has not since the guest booted. Look at its screen; if it is up, correct the check");
+                    check.describeFailedBoot(reason + ". Look at the screen, and correct the check if the guest is up");
             case UNPROVEN ->
                     check.describeDoubt(
                             reason

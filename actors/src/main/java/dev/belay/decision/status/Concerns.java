@@ -1,5 +1,7 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.vm.state.HealthRestarts;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
@@ -38,7 +40,7 @@ final class Concerns {
         var explainedVms = new HashSet<VmName>();
         var concerns = new ArrayList<Concern>();
         for (var cause : findRootCauses(cluster)) {
-            var affectedVms = cause.affectedVms(impairedVms, view);
+            var affectedVms = cause.affectedVms(impairedVms, view).stream().filter(vm -> !HealthRestarts.isFailing(vm.vm()) || ReplicaIds.isDownOrFailingOver(vm)).toList();
             affectedVms.forEach(vm -> explainedVms.add(vmName(vm)));
             concerns.add(cause.toConcern(affectedVms, conditions, view));
         }

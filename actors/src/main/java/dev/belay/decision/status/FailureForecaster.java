@@ -1,5 +1,6 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -87,7 +88,7 @@ public final class FailureForecaster {
 
     private static boolean runsWithoutQuorum(
             Present vmState, ObservedNode failedNode, ObservedCluster cluster) {
-        return VmCondition.of(vmState, cluster.view()).isUp()
+        return (VmCondition.of(vmState, cluster.view()).isUp() || HealthRestarts.isFailing(vmState.vm()))
                 && OnlyCopy.replica(vmState)
                         .filter(replica -> !replica.server().equals(failedNode.name()))
                         .isPresent();

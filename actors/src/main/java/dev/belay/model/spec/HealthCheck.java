@@ -48,17 +48,21 @@ public record HealthCheck(
 
     /** Describes a failure that justifies a restart. */
     public String describeHang(String reason) {
-        return PREFIX + target() + ") failed: " + reason;
-    }
+        return PREFIX + target() + ") failed" + (type == Type.WATCHDOG ? "" : " for " + timeoutSeconds + " s") + ": " + reason; }
+
+/** Like {@link #describeHang}, for a guest that has not passed since it booted. */
+public String describeFailedBoot(String reason) { return PREFIX + target() + ") failed for " + bootLimitSeconds() + " s after the guest booted: " + reason; }
+
+public int bootLimitSeconds() { return Math.max(bootSeconds, timeoutSeconds); }
 
     /** Describes a failure that may be caused by the check itself or by the network. */
     public String describeDoubt(String reason) {
         return PREFIX + target() + ") does not pass: " + reason;
     }
 
-    /** Returns whether the text is from {@link #describeHang}, for the same target. */
+    /** Returns whether the text justifies a restart under this check's target and times. */
     public boolean isHang(String problem) {
-        return problem.startsWith(describeHang(""));
+        return problem.startsWith(describeHang("")) || problem.startsWith(describeFailedBoot(""));
     }
 
     public static boolean isFailure(String problem) {

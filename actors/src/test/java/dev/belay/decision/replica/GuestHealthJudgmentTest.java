@@ -63,7 +63,7 @@ class GuestHealthJudgmentTest {
                         "ffrffrff",
                         "hung",
                         "pnn",
-                        "doubtful")
+                        "doubtful", "pffef", "doubtful")
                 .forEach((probes, expected) ->
                         assertThat(verdict(GuestHealth.BOOTING, probes))
                                 .as(probes)

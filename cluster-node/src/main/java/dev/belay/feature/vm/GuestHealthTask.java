@@ -1,5 +1,10 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.status.Concern;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+import dev.belay.decision.Failover;
 import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
@@ -13,9 +18,12 @@ import java.time.Duration;
 public final class GuestHealthTask {
     private static final Duration INTERVAL = Duration.ofSeconds(5);
 
-    private GuestHealthTask() {}
+    /** A restart itself is over too quickly to raise an alert. */
+private static final Duration RESTART_NOTICE_TIME = Duration.ofMinutes(15);
 
-    public static PeriodicTask of(NodeContext node) {
+private GuestHealthTask() {}
+
+    public static PeriodicTask of(NodeContext node) { node.statusSources().addConcernSource(() -> node.model().activeVms().values().stream().filter(state -> state.spec().healthCheck().isPresent()).flatMap(state -> restartNotice(state).stream()).toList());
         return new PeriodicTask(
                 "guest-health",
                 "check the guests' health",
@@ -40,4 +48,8 @@ public final class GuestHealthTask {
                 || !(node.model().vm(vm) instanceof VmState.Present state)
                 || HealthRestarts.isExcused(state, node.model().view());
     }
+
+private static Optional<Concern> restartNotice(VmState.Present state) {
+return HealthRestarts.restartsSince(state.vm(), Instant.now().minus(RESTART_NOTICE_TIME)).max(Comparator.comparing(Failover::startedAt))
+.map(restart -> Concern.notice("restarted/" + state.name(), Concern.Kind.VM, state.name() + " was restarted because it hung", "Cause: " + restart.cause() + ".", "Check the guest's logs, and: belay vm failovers " + state.name())); }
 }

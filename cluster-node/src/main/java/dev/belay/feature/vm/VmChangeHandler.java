@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import java.util.stream.Stream;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
 import dev.belay.decision.vm.placement.DeviceIdentity;
@@ -202,7 +203,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                                         .withShutdown(current.shutdown()));
         if (hasSameRequirements) {
             return new VmCreationHandler.ValidatedSpec(
-                    newSpec, creationHandler.unknownDependencyWarnings(newSpec, List.of()));
+                    newSpec, Stream.concat(creationHandler.unknownDependencyWarnings(newSpec, List.of()).stream(), HealthCheckSection.warnings(newSpec).stream().filter(_ -> !newSpec.healthCheck().equals(current.healthCheck()))).toList());
         }
         var validated =
                 creationHandler.validate(newSpec, withoutUnneededImages(vm, newSpec), List.of());

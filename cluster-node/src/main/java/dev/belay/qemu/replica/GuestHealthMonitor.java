@@ -22,7 +22,7 @@ public final class GuestHealthMonitor {
 
     /** QEMU disables the device when it expires. */
     private static final String EXCUSED_EXPIRY =
-            "the watchdog device expired during a pause, migration, backup or fault of the server, so it was ignored. It stays off until the guest reboots";
+            "it expired during a pause, migration, backup or fault of the server, so the VM is not restarted. It stays off until the guest reboots";
 
     private static final Set<String> RUNNING_STATES = Set.of("running", "colo");
 
@@ -44,16 +44,19 @@ public final class GuestHealthMonitor {
     }
 
     public synchronized void onColdStart() {
-        health = GuestHealth.BOOTING;
+        onBoot();
         target = replica.spec().healthCheck().map(HealthCheck::target);
         lastProbe = TimeMark.now();
     }
 
-    synchronized void onQmpEvent(String name) {
+    /** An installer or rescue system that was booted once from a CD is not expected to pass. */
+private synchronized void onBoot() { if (replica.spec().bootOnce().isEmpty() || health.phase() == GuestHealth.Phase.PROVEN) { health = health.afterReset(); } }
+
+synchronized void onQmpEvent(String name) {
         if (name.equals("WATCHDOG") && replica.hasActiveGuest()) {
             hasNewExpiry = true;
         } else if (name.equals("RESET") && replica.hasActiveGuest()) {
-            health = health.afterReset();
+            onBoot();
             hasNewExpiry = false;
             hasNewReset = true;
             expiry = Optional.empty();
@@ -97,11 +100,7 @@ public final class GuestHealthMonitor {
         var result =
                 check.type() == HealthCheck.Type.AGENT
                         ? GuestProbes.agent(replica.files().agentSocket())
-                        : GuestProbes.tcp(
-                                check.address().or(spec::firstAddress).orElseThrow(),
-                                check.port().orElseThrow(),
-                                spec.nics());
-        onResult(
+                        : check.address().or(spec::firstAddress).map(address -> GuestProbes.tcp(address, check.port().orElseThrow(), spec.nics())).orElse(new GuestHealth.Failed("the guest's IP address is unknown; set healthCheck.address", false));onResult(
                 check,
                 result instanceof GuestHealth.Failed && isExcused.getAsBoolean()
                         ? new GuestHealth.Excused()
@@ -121,7 +120,7 @@ public final class GuestHealthMonitor {
         try {
             return qmp == null
                     || replica.watchdogs().isPaused()
-                    || replica.isFreezeInProgress()
+                    || replica.isFreezeRecent()
                     || replica.guestRunState().filter(RUNNING_STATES::contains).isEmpty()
                     || Await.result(qmp.execute("query-migrate", Replica.COMMAND_TIMEOUT))
                             .path("status")
@@ -140,7 +139,7 @@ public final class GuestHealthMonitor {
                 expiry =
                         Optional.of(
                                 isExcused || wasExcused
-                                        ? EXCUSED_EXPIRY
+                                        ? check.describeDoubt(EXCUSED_EXPIRY)
                                         : check.describeHang(
                                                 "the guest stopped resetting its timer"));
                 Files.writeString(file, expiry.get());

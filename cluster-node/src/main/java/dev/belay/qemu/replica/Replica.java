@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.TimeMark;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.HealthCheck;
@@ -74,7 +75,7 @@ public final class Replica {
     /** The replica's persistent record, including its spec, processes and taps. */
     private volatile Manifest manifest;
 
-    private volatile boolean awaitingMigration;
+    private volatile boolean awaitingMigration; private volatile TimeMark freezeBegan = TimeMark.now();
     private volatile Optional<String> resizeFailure = Optional.empty();
     private volatile PairRole pairRole = new PairRole.Alone();
     private volatile @Nullable PairListener pairListener;
@@ -367,10 +368,7 @@ public final class Replica {
     public Optional<String> problem() {
         var other = problemBesidesHealthCheck();
         // A failed check comes first, because it can restart the VM.
-        return health.problem()
-                .filter(problem ->
-                        isRunning() && (other.isEmpty() || HealthCheck.isFailure(problem)))
-                .or(() -> other);
+        return health.problem().filter(_ -> isRunning()).map(verdict -> verdict + other.map(text -> ". Also, " + text).orElse("")).or(() -> other);
     }
 
     private Optional<String> problemBesidesHealthCheck() {
@@ -444,8 +442,10 @@ public final class Replica {
     }
 
     boolean tryBeginFreeze() {
-        return freezeInProgress.compareAndSet(false, true);
-    }
+        boolean hasBegun = freezeInProgress.compareAndSet(false, true); if (hasBegun) { freezeBegan = TimeMark.now(); } return hasBegun; }
+
+/** A freeze never ends if the guest hangs during it. */
+boolean isFreezeRecent() { return isFreezeInProgress() && !freezeBegan.isOlderThan(spec().guestOs().freezeTimeout().plusMinutes(1)); }
 
     void endFreeze() {
         freezeInProgress.set(false);

@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.Failover;
+import java.util.stream.Stream;
 import dev.belay.decision.Component;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.model.PairPurpose;
@@ -59,16 +61,11 @@ public final class HealthRestarts {
     }
 
     private static boolean isLimitReached(Vm vm, Instant now) {
-        long restarts =
-                vm.failoverReports().stream()
-                        .filter(report -> HealthCheck.isFailure(report.cause()))
-                        .filter(report ->
-                                report.startedAt().isAfter(now.minus(HealthCheck.RESTART_WINDOW)))
-                        .count();
-        return restarts >= vm.spec().healthCheck().orElseThrow().maxRestarts();
-    }
+        return restartsSince(vm, now.minus(HealthCheck.RESTART_WINDOW)).count() >= vm.spec().healthCheck().orElseThrow().maxRestarts(); }
 
-    public static boolean isFailing(Vm vm) {
+public static Stream<Failover> restartsSince(Vm vm, Instant start) { return vm.failoverReports().stream().filter(report -> HealthCheck.isFailure(report.cause()) && report.startedAt().isAfter(start)); }
+
+public static boolean isFailing(Vm vm) {
         return vm.problem().map(Vm.Problem::description).filter(HealthCheck::isFailure).isPresent();
     }
 
