@@ -1,5 +1,6 @@
 package dev.belay.decision.capacity;
 
+import static java.util.stream.Collectors.toMap;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.VmSimulation;
 import dev.belay.decision.vm.placement.FailoverCapacity;
@@ -61,30 +62,14 @@ public final class CapacityForecast {
     }
 
     /**
-     * Returns a shortfall that a change adds or increases. A change that makes no failure worse is
+     * Returns a shortfall that a change adds or increases. A change that leaves no VM worse off is
      * allowed even in an overfull cluster.
      */
     public static Optional<Shortfall> worsening(List<Shortfall> before, List<Shortfall> after) {
-        var missingBefore = missingByFailure(before);
-        var missingAfter = missingByFailure(after);
-        var known = Set.copyOf(before);
-        return after.stream()
-                .filter(entry ->
-                        !known.contains(entry)
-                                && missingAfter.getOrDefault(entry.failedServer(), 0L)
-                                        > missingBefore.getOrDefault(entry.failedServer(), 0L))
-                .findFirst();
-    }
+        var missingBefore = before.stream().collect(toMap(Shortfall::vm, Shortfall::missingMiB));
+return after.stream().filter(entry -> entry.missingMiB() > missingBefore.getOrDefault(entry.vm(), 0)).findFirst(); }
 
-    private static Map<Optional<ServerName>, Long> missingByFailure(List<Shortfall> shortfalls) {
-        return shortfalls.stream()
-                .collect(
-                        Collectors.groupingBy(
-                                Shortfall::failedServer,
-                                Collectors.summingLong(Shortfall::missingMiB)));
-    }
-
-    private List<Shortfall> forecast(List<Present> vms) {
+private List<Shortfall> forecast(List<Present> vms) {
         for (var state : vms) {
             intendedServer(state).ifPresent(server -> assign(state, server));
             lockstepSecondary(state).ifPresent(server -> reserveSecondary(state, server));
@@ -117,7 +102,7 @@ public final class CapacityForecast {
                                 && sync.purpose() == PairPurpose.LOCKSTEP);
         return ReplicaIds.secondary(state)
                 .map(ReplicaId::server)
-                .filter(_ -> hasSecondary && state.vm().needsLockstep());
+                .filter(_ -> hasSecondary && state.vm().needsLockstep() && state.vm().migrationTarget().isEmpty());
     }
 
     private void place(Present state) {
