@@ -55,8 +55,6 @@ add_modules() { # <root of the initramfs>
   for module in $modules; do add_module "$1/modules" "$module"; done
   mkdir "$1/modules/vlan" # not loaded at boot, because only one test needs it
   add_module "$1/modules/vlan" 8021q
-  mkdir "$1/modules/watchdog"
-  add_module "$1/modules/watchdog" i6300esb
 }
 
 add_busybox() { # <root of the initramfs>

@@ -429,11 +429,29 @@ static void drive(void) {
     }
 }
 
+// Drives the Intel 6300ESB with a timeout of 15 s, because this kernel has no driver for it.
+static void feed_watchdog(void) {
+    enum { RELOAD_WORD = 6, HALF_TIMEOUT = 15 << 9, MODE_OFFSET = 0x60, ENABLE_OFFSET = 0x68 };
+    if (chdir("/sys/bus/pci/devices/0000:00:19.0") != 0) die("the watchdog device");
+    int config = open("config", O_RDWR);
+    void *registers = mmap(NULL, 16, PROT_WRITE, MAP_SHARED, open("resource0", O_RDWR), 0);
+    if (registers == MAP_FAILED) die("resource0");
+    volatile uint16_t *reload = (uint16_t *)registers + RELOAD_WORD;
+    for (int stage = 0; stage < 2; stage++) {
+        *reload = 0x80, *reload = 0x86; // unlocks the next write
+        ((volatile uint32_t *)registers)[stage] = HALF_TIMEOUT;
+    }
+    if (pwrite(config, "\3", 2, MODE_OFFSET) < 0 || pwrite(config, "\2", 1, ENABLE_OFFSET) < 0) die("config");
+    if (daemon(0, 0) != 0) die("daemon");
+    for (;; sleep(1)) *reload = 0x80, *reload = 0x86, *reload = 0x100;
+}
+
 int main(int count, char **word) {
     if (count == 2 && !strcmp(word[1], "serve")) serve_all();
     else if (count == 2 && !strcmp(word[1], "power-button")) await_power_button();
     else if (count == 2 && !strcmp(word[1], "drive")) drive();
     else if (count == 2 && !strcmp(word[1], "agent")) serve_host();
     else if (count == 2 && !strcmp(word[1], "udp")) return echo_datagrams();
-    else return fputs("usage: guestd drive|serve|power-button|agent|udp\n", stderr), 2;
+    else if (count == 2 && !strcmp(word[1], "watchdog")) feed_watchdog();
+    else return fputs("usage: guestd drive|serve|power-button|agent|udp|watchdog\n", stderr), 2;
 }

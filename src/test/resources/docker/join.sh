@@ -55,6 +55,23 @@ for _ in there back; do
   eventually prints "$target" server_of_vm
 done
 
+echo "A second link carries the traffic of the package and of both containers."
+path_count_is() { [ "$(belay cluster links | grep -c -- "$2")" = "$1" ]; } # <number> <pattern>
+docker network create --subnet 10.95.1.0/24 --opt com.docker.network.bridge.name=second second
+docker network connect --ip 10.95.1.13 second belay-witness
+ip link add alpha2 up master second type veth peer name eno2 netns "$alpha"
+on_alpha sh -ec 'ip address add 10.95.1.11/24 dev eno2; ip link set eno2 up'
+belay cluster link add 10.95.1.0/24
+eventually path_count_is 12 ' UP '
+await_protected
+events=$(belay events hello)
+ip link set alpha down
+eventually path_count_is 4 ' main  *DOWN '
+await_protected
+[ "$(belay events hello)" = "$events" ]
+ip link set alpha up
+eventually path_count_is 12 ' UP '
+
 echo "Fencing is confirmed even if the tunnel ends with the container."
 docker exec belay-bravo /usr/lib/belay/make-token /etc/belay/fence-secret
 docker cp belay-bravo:/etc/belay/fence-secret - | docker cp - belay-witness:/etc/belay/

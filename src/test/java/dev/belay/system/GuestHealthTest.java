@@ -86,7 +86,7 @@ class GuestHealthTest {
                         name, "{'healthCheck': {'type': 'watchdog', 'restart': true}}");
         assertThat(
                         guest.runShell(
-                                "cd /modules/watchdog; for m in $(cat order); do insmod $m.ko; done; test -c /dev/watchdog && watchdog -T 15 -t 1 /dev/watchdog >/dev/null && echo ok"))
+                                "guestd watchdog && echo ok"))
                 .isEqualTo("ok");
         return guest;
     }

@@ -70,5 +70,5 @@ public interface ServerEntityEnvironment {
     void dispatch(ServerAction action);
 
 /** Returns true from the beginning of a cluster shutdown until its VMs start again. */
-default boolean isClusterShuttingDown() { return false; }
+boolean isClusterShuttingDown();
 }

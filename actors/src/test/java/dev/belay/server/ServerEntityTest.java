@@ -116,7 +116,9 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean needsPowerOff(ServerName server) {
+        public boolean isClusterShuttingDown() { return false; }
+
+@Override public boolean needsPowerOff(ServerName server) {
             return false;
         }
 

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.cluster.Singletons;
 import static java.util.stream.Collectors.groupingBy;
 
 import dev.belay.cluster.ClusterModel;
@@ -202,7 +203,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public boolean needsPowerOff(ServerName server) {
+    public boolean isClusterShuttingDown() { return model.state(Singletons.SHUTDOWN).keepsVmsStopped(); }
+
+@Override public boolean needsPowerOff(ServerName server) {
         return FutileFencing.needsPowerOff(server, model.activeVms().values());
     }
 

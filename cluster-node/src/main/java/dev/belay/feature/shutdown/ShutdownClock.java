@@ -33,6 +33,9 @@ final class ShutdownClock {
         this.node = node;
     }
 
+/** A node that is asked to shut the cluster down takes part, even if it has only just started. */
+synchronized void onRequested(Instant beganAt) { requestedHere = beganAt; }
+
     /**
      * Returns empty while the cluster log is replayed, because that passes through past shutdowns.
      */
