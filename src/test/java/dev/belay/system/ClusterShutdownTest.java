@@ -45,9 +45,12 @@ class ClusterShutdownTest {
                 .isEqualTo(201);
     }
 
-    private static String shutdownCommand(String within) { return "%s cluster shutdown --within %s --api %s".formatted(Path.of("../../belay").toAbsolutePath(), within, lab.apiUri("alpha")); }
+    private static String shutdownCommand(String within) {
+        return "%s cluster shutdown --within %s --api %s"
+                .formatted(Path.of("../../belay").toAbsolutePath(), within, lab.apiUri("alpha"));
+    }
 
-private static void awaitAllOff() {
+    private static void awaitAllOff() {
         await().atMost(Duration.ofMinutes(2))
                 .until(() -> lab.nodes().stream().noneMatch(lab::isPoweredOn));
     }
@@ -55,7 +58,8 @@ private static void awaitAllOff() {
     private static void assertOnlyRunningVmsReturn() {
         cluster.awaitReachable(db);
         cluster.awaitReachable(web);
-        cluster.awaitField("web", "state", "Running"); cluster.awaitField("db", "state", "Running");
+        cluster.awaitField("web", "state", "Running");
+        cluster.awaitField("db", "state", "Running");
         assertThat(cluster.vm("idle").path("desired").asText()).isEqualTo("STOPPED");
         assertThat(lab.get(SHUTDOWN).orElseThrow().path("phase").asText()).isEqualTo("NONE");
     }
@@ -86,8 +90,8 @@ private static void awaitAllOff() {
         cluster.belay("vm protect web --level system --wait");
         assertThat(db.runShell("echo unflushed >/data/note && echo ok")).isEqualTo("ok");
         try (var ups = new SimulatedUps(directory)) {
-            ups.start(
-                    shutdownCommand("5m"));ups.setStatus("OB LB");
+            ups.start(shutdownCommand("5m"));
+            ups.setStatus("OB LB");
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(ups.monitorOutput()).contains("shuts down within 300 s"));
@@ -125,10 +129,19 @@ private static void awaitAllOff() {
     void deadWitnessAndStubbornGuestDoNotBlockShutdown(@TempDir Path directory) throws IOException {
         ignorePowerButton(web);
         assertThat(db.runShell("echo clean >/data/note && echo ok")).isEqualTo("ok");
-        try (var ups = new SimulatedUps(directory)) { ups.start(shutdownCommand("1m")); lab.cutPower("witness"); ups.setStatus("OB LB");
-await().atMost(ClusterDriver.TIMEOUT).untilAsserted(() -> assertThat(ups.monitorOutput()).contains("shuts down within 60 s"));
-assertThat(cluster.belay("cluster shutdown")).as("a second call joins the first").contains("within 60 s"); awaitAllOff(); }
-lab.servers().forEach(lab::start);
+        try (var ups = new SimulatedUps(directory)) {
+            ups.start(shutdownCommand("1m"));
+            lab.cutPower("witness");
+            ups.setStatus("OB LB");
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .untilAsserted(() ->
+                            assertThat(ups.monitorOutput()).contains("shuts down within 60 s"));
+            assertThat(cluster.belay("cluster shutdown"))
+                    .as("a second call joins the first")
+                    .contains("within 60 s");
+            awaitAllOff();
+        }
+        lab.servers().forEach(lab::start);
         assertOnlyRunningVmsReturn();
         assertThat(db.runShell("cat /data/note")).isEqualTo("clean");
     }
@@ -142,10 +155,21 @@ lab.servers().forEach(lab::start);
         assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
     }
 
-    @Test void nodesPowerOffWithoutQuorum() throws IOException { beginAndStallAtDb(60); lab.powerOffSwitch();
-try { lab.crashNodeProcess("witness"); awaitAllOff(); } finally { lab.powerOnSwitch(); } powerOn(); assertOnlyRunningVmsReturn(); }
+    @Test
+    void nodesPowerOffWithoutQuorum() throws IOException {
+        beginAndStallAtDb(60);
+        lab.powerOffSwitch();
+        try {
+            lab.crashNodeProcess("witness");
+            awaitAllOff();
+        } finally {
+            lab.powerOnSwitch();
+        }
+        powerOn();
+        assertOnlyRunningVmsReturn();
+    }
 
-private static void beginAndStallAtDb(int seconds) throws IOException {
+    private static void beginAndStallAtDb(int seconds) throws IOException {
         ignorePowerButton(db);
         lab.post(SHUTDOWN + "?withinSeconds=" + seconds);
         cluster.awaitField("db", "state", "Stopping");
@@ -156,7 +180,8 @@ private static void beginAndStallAtDb(int seconds) throws IOException {
         beginAndStallAtDb(300);
         assertThat(RawApi.call(lab, "POST", "/api/v1/vms/idle/start", "").errorText())
                 .contains("during a cluster shutdown");
-        cluster.belay("cluster shutdown --cancel"); cluster.belay("vm reboot db --kill --wait");
+        cluster.belay("cluster shutdown --cancel");
+        cluster.belay("vm reboot db --kill --wait");
         assertOnlyRunningVmsReturn();
         assertThat(lab.nodes()).allMatch(lab::isPoweredOn);
     }

@@ -55,7 +55,8 @@ class GuestHealthTest {
                                 .isPresent());
         assertThat(cluster.lastFailoverReport(name).path("cause").asText())
                 .contains("health check (" + target + ") failed");
-        assertThat(guest.diskLineCount()).isEqualTo(1); assertThat(cluster.overview()).contains(name + " was restarted because it hung");
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+        assertThat(cluster.overview()).contains(name + " was restarted because it hung");
         cluster.awaitField(name, "protection", "^PROTECTED");
     }
 
@@ -84,10 +85,7 @@ class GuestHealthTest {
         var guest =
                 cluster.createVmWithShell(
                         name, "{'healthCheck': {'type': 'watchdog', 'restart': true}}");
-        assertThat(
-                        guest.runShell(
-                                "guestd watchdog && echo ok"))
-                .isEqualTo("ok");
+        assertThat(guest.runShell("guestd watchdog && echo ok")).isEqualTo("ok");
         return guest;
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.system;
 
-import java.util.Collections;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -10,6 +9,7 @@ import dev.belay.lab.LinkFault;
 import dev.belay.os.Await;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -123,7 +123,11 @@ class RedundantLinksTest {
             assertThat(cluster.belay("cluster encrypt")).contains("is encrypted");
             lab.healLink("alpha", 1);
             awaitAllPathsUp();
-            cluster.belay("cluster link add --prefer " + subnet); awaitTrafficOn("cl1", "cl0"); cluster.belay("cluster link add " + subnet); awaitTrafficOn("cl0", "cl1"); breakLinkInUse("alpha", LinkFault.CARRIER, Direction.BOTH);
+            cluster.belay("cluster link add --prefer " + subnet);
+            awaitTrafficOn("cl1", "cl0");
+            cluster.belay("cluster link add " + subnet);
+            awaitTrafficOn("cl0", "cl1");
+            breakLinkInUse("alpha", LinkFault.CARRIER, Direction.BOTH);
             lab.cutLink("alpha", 1, LinkFault.SILENT, Direction.BOTH);
             awaitConcern("The main cluster link is down");
             assertThat(runOn("alpha", "ip route get " + lab.clusterAddress("bravo")))
@@ -133,11 +137,14 @@ class RedundantLinksTest {
     }
 
     /** Reads the NICs' counters, because a tunnel could ignore the routes. */
-private static void awaitTrafficOn(String busyNic, String idleNic) {
-var script = "sent() { cat /sys/class/net/$1/statistics/tx_bytes; }; a=$(sent %1$s) b=$(sent %2$s); sleep 2; echo $((($(sent %1$s) - a) / ($(sent %2$s) - b + 1)))".formatted(busyNic, idleNic);
-await().atMost(TIMEOUT).until(() -> Long.parseLong(runOn(twin.primary(), script)) >= 2); }
+    private static void awaitTrafficOn(String busyNic, String idleNic) {
+        var script =
+                "sent() { cat /sys/class/net/$1/statistics/tx_bytes; }; a=$(sent %1$s) b=$(sent %2$s); sleep 2; echo $((($(sent %1$s) - a) / ($(sent %2$s) - b + 1)))"
+                        .formatted(busyNic, idleNic);
+        await().atMost(TIMEOUT).until(() -> Long.parseLong(runOn(twin.primary(), script)) >= 2);
+    }
 
-private static String runOn(String node, String command) throws IOException {
+    private static String runOn(String node, String command) throws IOException {
         return Script.run("ip", "netns", "exec", lab.namespace(node), "sh", "-ec", command);
     }
 
@@ -159,11 +166,16 @@ private static String runOn(String node, String command) throws IOException {
     /** A network manager removes the address of a NIC without a carrier. */
     @Test
     void nodeRestartsWithoutItsAddressOnAnyNic() throws IOException {
-        var address = lab.clusterAddress("witness") + "/24 dev cl0"; var alphaAddress = lab.clusterAddress("alpha") + "/24 dev cl0";
+        var address = lab.clusterAddress("witness") + "/24 dev cl0";
+        var alphaAddress = lab.clusterAddress("alpha") + "/24 dev cl0";
         try {
             assertUnnoticed(() -> {
-                runOn("witness", "ip address del " + address); runOn("alpha", "ip address del " + alphaAddress);
-await().atMost(TIMEOUT).during(Duration.ofSeconds(3)).pollInterval(Duration.ofMillis(500)).until(() -> Collections.frequency(pathStates(), "DOWN") == 6);
+                runOn("witness", "ip address del " + address);
+                runOn("alpha", "ip address del " + alphaAddress);
+                await().atMost(TIMEOUT)
+                        .during(Duration.ofSeconds(3))
+                        .pollInterval(Duration.ofMillis(500))
+                        .until(() -> Collections.frequency(pathStates(), "DOWN") == 6);
             });
             lab.killProcesses("witness");
             runOn(
@@ -173,7 +185,8 @@ await().atMost(TIMEOUT).during(Duration.ofSeconds(3)).pollInterval(Duration.ofMi
             lab.start("witness");
             lab.awaitReady(TIMEOUT);
         } finally {
-            runOn("witness", "ip address add " + address); runOn("alpha", "ip address add " + alphaAddress);
+            runOn("witness", "ip address add " + address);
+            runOn("alpha", "ip address add " + alphaAddress);
         }
     }
 

@@ -171,11 +171,7 @@ final class LinkBench implements Callable<Integer> {
                                 Stream.of("name", "state", "epoch", "secondary")
                                         .map(field -> vm.path(field).asText())
                                         .collect(joining(" ")));
-        return Stream.concat(
-                        vms,
-                        Stream.of(
-                                "term " + lab.raftTerm("witness")))
-                .toList();
+        return Stream.concat(vms, Stream.of("term " + lab.raftTerm("witness"))).toList();
     }
 
     private static Duration proberCpuTime(Lab lab) {

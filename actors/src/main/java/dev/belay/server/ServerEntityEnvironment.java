@@ -69,6 +69,6 @@ public interface ServerEntityEnvironment {
     /** Sends the action to its recipient. Delivery is not guaranteed. */
     void dispatch(ServerAction action);
 
-/** Returns true from the beginning of a cluster shutdown until its VMs start again. */
-boolean isClusterShuttingDown();
+    /** Returns true from the beginning of a cluster shutdown until its VMs start again. */
+    boolean isClusterShuttingDown();
 }

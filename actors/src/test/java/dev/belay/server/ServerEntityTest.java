@@ -116,9 +116,12 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean isClusterShuttingDown() { return false; }
+        public boolean isClusterShuttingDown() {
+            return false;
+        }
 
-@Override public boolean needsPowerOff(ServerName server) {
+        @Override
+        public boolean needsPowerOff(ServerName server) {
             return false;
         }
 

@@ -29,7 +29,13 @@ record LinkPlan(String ownAddress, List<PeerRoute> routes) {
         var routes = new ArrayList<PeerRoute>();
         nodeAddresses.forEach((peer, address) -> {
             // After a change of addresses, an added link may be the main link.
-var shared = links.between(self, peer).stream().filter(name -> links.link(name).filter(link -> link.network().contains(address)).isEmpty()).toList();
+            var shared =
+                    links.between(self, peer).stream()
+                            .filter(name ->
+                                    links.link(name)
+                                            .filter(link -> link.network().contains(address))
+                                            .isEmpty())
+                            .toList();
             if (!peer.equals(self) && shared.size() > 1) {
                 for (var name : shared) {
                     routes.add(

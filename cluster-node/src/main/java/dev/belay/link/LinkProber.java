@@ -1,8 +1,7 @@
 package dev.belay.link;
 
-import static java.util.stream.Collectors.toMap;
-import java.util.Map;
 import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.stream.Collectors.toMap;
 
 import dev.belay.decision.link.LinkReport;
 import dev.belay.decision.link.LinkReport.LinkPath;
@@ -20,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -34,7 +34,8 @@ record LinkProber(Path program, Path runDir, int port) {
     private static final int STATUS_TIMEOUT_MILLIS = 1000;
     private static final int MAX_STATUS_BYTES = 32 * 1024;
     private static final Pattern STATUS_LINE =
-            Pattern.compile("(?m)^(\\S+) (\\S+) ([01]) ([01]) (\\d{1,18}) (\\d{1,3}) (\\d{1,9}) (\\d{1,9})$");
+            Pattern.compile(
+                    "(?m)^(\\S+) (\\S+) ([01]) ([01]) (\\d{1,18}) (\\d{1,3}) (\\d{1,9}) (\\d{1,9})$");
     private static final long DOWN_AFTER_MILLIS = 2000;
 
     /** The peer may start its prober a little later. */
@@ -50,9 +51,11 @@ record LinkProber(Path program, Path runDir, int port) {
         return runDir.resolve("links.log");
     }
 
-    boolean isAlive() { return !commandOf(process()).isEmpty(); }
+    boolean isAlive() {
+        return !commandOf(process()).isEmpty();
+    }
 
-private ProcessId process() {
+    private ProcessId process() {
         try {
             var fields = Files.readString(pidFile()).split(" ", -1);
             return fields.length == 2
@@ -154,9 +157,21 @@ private ProcessId process() {
     }
 
     /** Returns the index of the device on which probes last arrived, by the sender's address. */
-static Map<String, Integer> parseReceivingDevices(String status) { return STATUS_LINE.matcher(status).results().filter(line -> line.group(4).equals("1") && Long.parseLong(line.group(5)) < DOWN_AFTER_MILLIS).collect(toMap(line -> line.group(2), line -> Integer.parseInt(line.group(8)), (first, _) -> first)); }
+    static Map<String, Integer> parseReceivingDevices(String status) {
+        return STATUS_LINE
+                .matcher(status)
+                .results()
+                .filter(line ->
+                        line.group(4).equals("1")
+                                && Long.parseLong(line.group(5)) < DOWN_AFTER_MILLIS)
+                .collect(
+                        toMap(
+                                line -> line.group(2),
+                                line -> Integer.parseInt(line.group(8)),
+                                (first, _) -> first));
+    }
 
-private static LinkPath toPath(ServerName self, LinkPlan.PeerRoute route, MatchResult line) {
+    private static LinkPath toPath(ServerName self, LinkPlan.PeerRoute route, MatchResult line) {
         int lossPercent = Integer.parseInt(line.group(6));
         var state = state(line.group(4).equals("1"), Long.parseLong(line.group(5)), lossPercent);
         boolean isDown = state == LinkReport.State.DOWN;

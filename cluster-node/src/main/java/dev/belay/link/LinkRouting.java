@@ -19,7 +19,8 @@ record LinkRouting(SystemTools tools, int probePort, int tunnelPort) {
      */
     private static final int TABLE = 7355;
 
-    private static final String NFT_TABLE = "belay_links"; private static final int PROBE_PRIORITY = 7350;
+    private static final String NFT_TABLE = "belay_links";
+    private static final int PROBE_PRIORITY = 7350;
     private static final int TUNNEL_PRIORITY = 7351;
     private static final Pattern PEER_ROUTE =
             Pattern.compile("(?m)^(\\S+) via (\\S+) .*src (\\S+)");
@@ -30,8 +31,10 @@ record LinkRouting(SystemTools tools, int probePort, int tunnelPort) {
         return List.of(
                 "pref %d ipproto 17 dport %d lookup main".formatted(PROBE_PRIORITY, probePort),
                 // Without a route, a probe would otherwise take another link.
-"pref %d ipproto 17 dport %d unreachable".formatted(PROBE_PRIORITY, probePort),
-"pref %1$d fwmark %2$d lookup %2$d".formatted(TUNNEL_PRIORITY, TABLE), "pref %d fwmark %d lookup main".formatted(TUNNEL_PRIORITY, TABLE), "pref %1$d ipproto 17 sport %2$d dport %2$d lookup %3$d"
+                "pref %d ipproto 17 dport %d unreachable".formatted(PROBE_PRIORITY, probePort),
+                "pref %1$d fwmark %2$d lookup %2$d".formatted(TUNNEL_PRIORITY, TABLE),
+                "pref %d fwmark %d lookup main".formatted(TUNNEL_PRIORITY, TABLE),
+                "pref %1$d ipproto 17 sport %2$d dport %2$d lookup %3$d"
                         .formatted(TUNNEL_PRIORITY, tunnelPort, TABLE),
                 "pref %1$d lookup %1$d".formatted(TABLE));
     }
@@ -49,18 +52,31 @@ record LinkRouting(SystemTools tools, int probePort, int tunnelPort) {
                 .allMatch(priority -> output.contains(priority + ":"))) {
             throw new IOException(
                     "cannot add routing rules: " + output.lines().findFirst().orElse(""));
-        } rerouteUserspaceTunnel(); }
+        }
+        rerouteUserspaceTunnel();
+    }
 
-/**
- * wireguard-go replies through the NIC on which it last heard a peer, whatever the routes say. Marking a packet makes the kernel route it again. Kernel WireGuard has no user ID, and needs no mark.
- */
-private void rerouteUserspaceTunnel() {
- if (!hasNftTable()) {
-  var _ = tools.run("table inet %1$s { chain out { type route hook output priority -150; udp sport %2$d udp dport %2$d meta skuid 0 meta mark set %3$d; }; }\n".formatted(NFT_TABLE, tunnelPort, TABLE), List.of("nft", "-f", "-"));
- }
-}
+    /**
+     * wireguard-go replies through the NIC on which it last heard a peer, whatever the routes say.
+     * Marking a packet makes the kernel route it again. Kernel WireGuard has no user ID, and needs
+     * no mark.
+     */
+    private void rerouteUserspaceTunnel() {
+        if (!hasNftTable()) {
+            var _ =
+                    tools.run(
+                            "table inet %1$s { chain out { type route hook output priority -150; udp sport %2$d udp dport %2$d meta skuid 0 meta mark set %3$d; }; }\n"
+                                    .formatted(NFT_TABLE, tunnelPort, TABLE),
+                            List.of("nft", "-f", "-"));
+        }
+    }
 
-private static boolean hasNftTable() { try { return NftTables.exists(NFT_TABLE); } catch (IOException _) { return false; }
+    private static boolean hasNftTable() {
+        try {
+            return NftTables.exists(NFT_TABLE);
+        } catch (IOException _) {
+            return false;
+        }
     }
 
     /**
@@ -84,8 +100,10 @@ private static boolean hasNftTable() { try { return NftTables.exists(NFT_TABLE);
                 .filter(route -> !route.group(1).equals(plan.ownAddress()))
                 .forEach(route -> commands.add("route del " + localRoute(route.group(1))));
         if (plan.equals(LinkPlan.NONE)) {
-            if (hasNftTable()) { var _ = tools.run("", List.of("nft", "delete", "table", "inet", NFT_TABLE)); }
-rules().reversed().forEach(rule -> commands.add("rule del " + rule));
+            if (hasNftTable()) {
+                var _ = tools.run("", List.of("nft", "delete", "table", "inet", NFT_TABLE));
+            }
+            rules().reversed().forEach(rule -> commands.add("rule del " + rule));
         }
         if (!commands.isEmpty()) {
             var _ = run(commands);

@@ -50,7 +50,8 @@ public final class LocalLinks {
     private ClusterLinks savedLinks = ClusterLinks.NONE;
     private TimeMark nextRefresh = TimeMark.now();
     private int unansweredQueries;
-    private boolean isTornDown; private boolean hasApplied;
+    private boolean isTornDown;
+    private boolean hasApplied;
     private LinkPlan plan = LinkPlan.NONE;
     private volatile List<NicAddress> nics = List.of();
     private volatile List<LinkPath> paths = List.of();
@@ -79,11 +80,19 @@ public final class LocalLinks {
                     "using only the main link until the cluster log is available: {}",
                     e.getMessage());
         }
-        if (links.links().isEmpty()) { return; }
-// After a restart of the process, everything is still in place, and the lease is more urgent.
-if (prober.isAlive()) { refreshNics(); } else { reconcile(); } }
+        if (links.links().isEmpty()) {
+            return;
+        }
+        // After a restart of the process, everything is still in place, and the lease is more
+        // urgent.
+        if (prober.isAlive()) {
+            refreshNics();
+        } else {
+            reconcile();
+        }
+    }
 
-public synchronized void setLinks(ClusterLinks newLinks) {
+    public synchronized void setLinks(ClusterLinks newLinks) {
         if (!isTornDown && !newLinks.equals(links)) {
             links = newLinks;
             nextRefresh = TimeMark.now();
@@ -100,8 +109,13 @@ public synchronized void setLinks(ClusterLinks newLinks) {
     /** Repairs any deviation from the links, and reads their state. Call this every second. */
     public synchronized void reconcile() {
         try {
-            try { apply(currentPlan()); } finally { save(); }
-problem = readStatus();} catch (IOException e) {
+            try {
+                apply(currentPlan());
+            } finally {
+                save();
+            }
+            problem = readStatus();
+        } catch (IOException e) {
             if (problem.isEmpty()) {
                 LOG.error("cannot set up the cluster links; will retry: {}", e.getMessage());
             }
@@ -110,16 +124,26 @@ problem = readStatus();} catch (IOException e) {
         }
     }
 
-    private void save() throws IOException { if (!links.equals(savedLinks)) { SavedLinks.write(savedFile, links); savedLinks = links; } }
+    private void save() throws IOException {
+        if (!links.equals(savedLinks)) {
+            SavedLinks.write(savedFile, links);
+            savedLinks = links;
+        }
+    }
 
-private LinkPlan currentPlan() throws IOException {
+    private LinkPlan currentPlan() throws IOException {
         if (links.links().isEmpty()) {
             return LinkPlan.NONE;
         }
         nodeAddresses.keySet().removeIf(name -> nodes.node(name).isEmpty());
-        for (var node : nodes.nodes()) { resolve(node);
-// The name server may be behind the dead link, so the previous process's prober must stay.
-if (!hasApplied && !nodeAddresses.containsKey(node.name()) && prober.isAlive()) { throw new IOException("cannot resolve " + node.address()); } }
+        for (var node : nodes.nodes()) {
+            resolve(node);
+            // The name server may be behind the dead link, so the previous process's prober must
+            // stay.
+            if (!hasApplied && !nodeAddresses.containsKey(node.name()) && prober.isAlive()) {
+                throw new IOException("cannot resolve " + node.address());
+            }
+        }
         return LinkPlan.of(links, nodes.self(), nodeAddresses);
     }
 
@@ -150,9 +174,8 @@ if (!hasApplied && !nodeAddresses.containsKey(node.name()) && prober.isAlive()) 
             nextRefresh = TimeMark.after(REFRESH_INTERVAL);
         }
         boolean mustReplaceProber =
-                isNeeded
-                        ? !prober.isRunning(newPlan)
-                        : (!hasApplied || !plan.equals(newPlan)); hasApplied = true;
+                isNeeded ? !prober.isRunning(newPlan) : (!hasApplied || !plan.equals(newPlan));
+        hasApplied = true;
         plan = newPlan;
         if (mustReplaceProber) {
             prober.stop();
@@ -168,7 +191,7 @@ if (!hasApplied && !nodeAddresses.containsKey(node.name()) && prober.isAlive()) 
     }
 
     /** Returns any problem that the probes reveal. */
-private String readStatus() throws IOException {
+    private String readStatus() throws IOException {
         var status = plan.equals(LinkPlan.NONE) ? Optional.of("") : prober.queryStatus();
         if (status.isPresent()) {
             unansweredQueries = 0;
@@ -178,11 +201,17 @@ private String readStatus() throws IOException {
                     .forEach(path ->
                             LOG.info("traffic to {} uses the link {}", path.to(), path.link()));
             paths = newPaths;
-return LocalNics.findCrossedLink(nics, LinkProber.parseReceivingDevices(status.get())).orElse(""); }
-if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) { prober.stop(); throw new IOException("the link prober does not answer"); }
-return problem; }
+            return LocalNics.findCrossedLink(nics, LinkProber.parseReceivingDevices(status.get()))
+                    .orElse("");
+        }
+        if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) {
+            prober.stop();
+            throw new IOException("the link prober does not answer");
+        }
+        return problem;
+    }
 
-private boolean wasInUse(LinkPath path) {
+    private boolean wasInUse(LinkPath path) {
         return paths.stream()
                 .anyMatch(old ->
                         old.inUse()
@@ -200,9 +229,18 @@ private boolean wasInUse(LinkPath path) {
         return nics.stream().map(NicAddress::address).filter(subnet::contains).findFirst();
     }
 
-    private void refreshNics() { try { nics = LocalNics.list(); } catch (IOException e) { LOG.debug("keeping the previous addresses", e); } }
+    private void refreshNics() {
+        try {
+            nics = LocalNics.list();
+        } catch (IOException e) {
+            LOG.debug("keeping the previous addresses", e);
+        }
+    }
 
-public LinkReport report() { resolve(nodes.selfNode()); refreshNics();return new LinkReport(
+    public LinkReport report() {
+        resolve(nodes.selfNode());
+        refreshNics();
+        return new LinkReport(
                 nodes.self().value(),
                 nodeAddresses.getOrDefault(nodes.self(), ""),
                 nics,

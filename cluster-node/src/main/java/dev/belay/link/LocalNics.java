@@ -1,15 +1,15 @@
 package dev.belay.link;
 
-import java.nio.file.Path;
-import java.util.Map;
-import java.nio.file.Files;
-import java.util.Optional;
 import dev.belay.decision.link.LinkReport.NicAddress;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.NetworkInterface;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /** Lists this machine's IPv4 addresses. */
 final class LocalNics {
@@ -39,18 +39,36 @@ final class LocalNics {
         return addresses.reversed();
     }
 
-/** Detects links in one VLAN. By default, Linux answers ARP for each of its addresses on every NIC, so both links can end up on one cable. */
-static Optional<String> findCrossedLink(List<NicAddress> nics, Map<String, Integer> receivingDevices) {
- for (var probe : receivingDevices.entrySet()) {
-  var expected = nics.stream().filter(nic -> nic.network().contains(probe.getKey())).map(NicAddress::device).toList();
-  if (!expected.isEmpty() && expected.stream().noneMatch(device -> mayHaveIndex(device, probe.getValue()))) {
-   return Optional.of("Probes from %s arrive on another NIC than %s, so one cable may carry two links. Put the links in separate VLANs, or set arp_ignore=1 and arp_announce=2 on all nodes.".formatted(probe.getKey(), expected.getFirst()));
-  }
- }
- return Optional.empty();
-}
+    /**
+     * Detects links in one VLAN. By default, Linux answers ARP for each of its addresses on every
+     * NIC, so both links can end up on one cable.
+     */
+    static Optional<String> findCrossedLink(
+            List<NicAddress> nics, Map<String, Integer> receivingDevices) {
+        for (var probe : receivingDevices.entrySet()) {
+            var expected =
+                    nics.stream()
+                            .filter(nic -> nic.network().contains(probe.getKey()))
+                            .map(NicAddress::device)
+                            .toList();
+            if (!expected.isEmpty()
+                    && expected.stream()
+                            .noneMatch(device -> mayHaveIndex(device, probe.getValue()))) {
+                return Optional.of(
+                        "Probes from %s arrive on another NIC than %s, so one cable may carry two links. Put the links in separate VLANs, or set arp_ignore=1 and arp_announce=2 on all nodes."
+                                .formatted(probe.getKey(), expected.getFirst()));
+            }
+        }
+        return Optional.empty();
+    }
 
-private static boolean mayHaveIndex(String device, int index) {
- try { return Files.readString(Path.of("/sys/class/net", device, "ifindex")).strip().equals(Integer.toString(index)); } catch (IOException _) { return true; }
-}
+    private static boolean mayHaveIndex(String device, int index) {
+        try {
+            return Files.readString(Path.of("/sys/class/net", device, "ifindex"))
+                    .strip()
+                    .equals(Integer.toString(index));
+        } catch (IOException _) {
+            return true;
+        }
+    }
 }

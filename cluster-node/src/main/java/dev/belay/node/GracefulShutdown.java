@@ -1,7 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.decision.shutdown.ShutdownSchedule;
-import java.time.Instant;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
@@ -9,6 +7,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.shutdown.ShutdownSchedule;
 import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
@@ -22,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -366,10 +366,18 @@ final class GracefulShutdown {
      */
     private static Duration limitOnBattery(ClusterModel model, Duration timeout) {
         var shutdown = model.state(Singletons.SHUTDOWN);
-boolean isLate = shutdown.keepsVmsStopped() && new ShutdownSchedule(shutdown, Duration.between(shutdown.beganAt(), Instant.now())).isKillDue();
-return isLate || shutdown.phase() == ClusterShutdown.Phase.POWERING_OFF ? SIGN_OFF_TIMEOUT : timeout; }
+        boolean isLate =
+                shutdown.keepsVmsStopped()
+                        && new ShutdownSchedule(
+                                        shutdown,
+                                        Duration.between(shutdown.beganAt(), Instant.now()))
+                                .isKillDue();
+        return isLate || shutdown.phase() == ClusterShutdown.Phase.POWERING_OFF
+                ? SIGN_OFF_TIMEOUT
+                : timeout;
+    }
 
-private ServerState serverState() {
+    private ServerState serverState() {
         return model.server(self).orElseGet(ServerState.Unknown::new);
     }
 

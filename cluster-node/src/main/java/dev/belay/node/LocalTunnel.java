@@ -1,6 +1,5 @@
 package dev.belay.node;
 
-import java.util.OptionalInt;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.os.PeriodicTask;
@@ -20,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -70,7 +70,8 @@ public final class LocalTunnel {
                                                 .map(peer::withAddress)
                                                 .orElse(peer))
                                 .toList());
-        tunnel.setAddedLinkMtu(addedLinkMtu); tunnel.start();
+        tunnel.setAddedLinkMtu(addedLinkMtu);
+        tunnel.start();
         if (HostAddress.isIpv4(settings.self().address())) {
             TunnelAddressCheck.run(LocalTunnel::runCommand, settings.self().address());
         }

@@ -1,10 +1,10 @@
 package dev.belay.node;
 
-import dev.belay.cluster.Singletons;
 import static java.util.stream.Collectors.groupingBy;
 
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmAction;
@@ -203,9 +203,12 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public boolean isClusterShuttingDown() { return model.state(Singletons.SHUTDOWN).keepsVmsStopped(); }
+    public boolean isClusterShuttingDown() {
+        return model.state(Singletons.SHUTDOWN).keepsVmsStopped();
+    }
 
-@Override public boolean needsPowerOff(ServerName server) {
+    @Override
+    public boolean needsPowerOff(ServerName server) {
         return FutileFencing.needsPowerOff(server, model.activeVms().values());
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.setup;
 
-import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.membership.MemberList;
@@ -10,6 +9,7 @@ import dev.belay.decision.membership.RecoveryEvents;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -34,7 +34,8 @@ final class RecoveredState {
 
     private final Map<String, ServerState> servers = new TreeMap<>();
     private MemberList members = MemberList.EMPTY;
-    private ClusterShutdown shutdown = ClusterShutdown.NONE; private Instant lastChange = Instant.EPOCH;
+    private ClusterShutdown shutdown = ClusterShutdown.NONE;
+    private Instant lastChange = Instant.EPOCH;
 
     RecoveredState(OfflineJournal journal) {
         this.journal = journal;
@@ -56,7 +57,8 @@ final class RecoveredState {
             case ServerEvent change ->
                     servers.put(id, ServerEventApplier.apply(server(id), change));
             case MembershipEvent change -> members = MembershipStateMachine.apply(members, change);
-            case ClusterShutdown.Event change -> shutdown = shutdown.apply(change); default -> {}
+            case ClusterShutdown.Event change -> shutdown = shutdown.apply(change);
+            default -> {}
         }
     }
 
@@ -74,8 +76,12 @@ final class RecoveredState {
             }
         }
         if (shutdown.phase() != ClusterShutdown.Phase.NONE) {
-// Its VMs must not start by themselves (safety rule 36).
-append(Singletons.SHUTDOWN.persistenceId(), List.of(new ClusterShutdown.ShutdownAdvanced(at, ClusterShutdown.Phase.NONE))); } var name = survivor.name();
+            // Its VMs must not start by themselves (safety rule 36).
+            append(
+                    Singletons.SHUTDOWN.persistenceId(),
+                    List.of(new ClusterShutdown.ShutdownAdvanced(at, ClusterShutdown.Phase.NONE)));
+        }
+        var name = survivor.name();
         var survivorId = PersistenceId.of(ServerEntity.KEY.name(), name.value()).id();
         var lostNames = new LinkedHashSet<>(lostNodes.stream().map(Node::name).toList());
         for (var id : List.copyOf(servers.keySet())) {

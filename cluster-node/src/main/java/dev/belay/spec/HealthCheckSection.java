@@ -70,13 +70,17 @@ public final class HealthCheckSection {
         if (spec.runsOnXen()) {
             return Optional.of("not supported for Xen guests");
         }
-        if (spec.adopted().isPresent() && check.type() != HealthCheck.Type.TCP) { return Optional.of("an adopted VM supports only type: tcp"); } return switch (check.type()) {
+        if (spec.adopted().isPresent() && check.type() != HealthCheck.Type.TCP) {
+            return Optional.of("an adopted VM supports only type: tcp");
+        }
+        return switch (check.type()) {
             case AGENT ->
                     spec.guestAgent()
                             ? Optional.empty()
                             : Optional.of(
                                     "the VM has no channel to a guest agent; set guestAgent: yes, or use type: tcp");
-            case WATCHDOG -> Optional.empty();case TCP -> tcpObstacle(spec, check.address().or(spec::firstAddress));
+            case WATCHDOG -> Optional.empty();
+            case TCP -> tcpObstacle(spec, check.address().or(spec::firstAddress));
         };
     }
 
@@ -107,7 +111,14 @@ public final class HealthCheckSection {
     }
 
     public static List<String> warnings(VmSpec spec) {
-        if (spec.healthCheck().filter(check -> check.port().isPresent() && check.restart()).isPresent() && spec.nics().stream().allMatch(nic -> nic.vlan().isPresent())) { return List.of("healthCheck: a TCP check through a VLAN raises alerts, but never restarts the VM. Use type: agent."); } if (!spec.hasWatchdogDevice()) {
+        if (spec.healthCheck()
+                        .filter(check -> check.port().isPresent() && check.restart())
+                        .isPresent()
+                && spec.nics().stream().allMatch(nic -> nic.vlan().isPresent())) {
+            return List.of(
+                    "healthCheck: a TCP check through a VLAN raises alerts, but never restarts the VM. Use type: agent.");
+        }
+        if (!spec.hasWatchdogDevice()) {
             return List.of();
         }
         return List.of(

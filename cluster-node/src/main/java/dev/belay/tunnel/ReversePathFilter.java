@@ -22,7 +22,12 @@ public final class ReversePathFilter {
         for (var device : devices) {
             var mode = mode(device);
             if (mode.equals(STRICT) || (isStrictGlobally && !mode.equals(LOOSE))) {
-                if (!Files.isWritable(file(device))) { throw new IOException("%s filters strictly; set net.ipv4.conf.all.rp_filter=2 on the host".formatted(device)); } Files.writeString(file(device), LOOSE);
+                if (!Files.isWritable(file(device))) {
+                    throw new IOException(
+                            "%s filters strictly; set net.ipv4.conf.all.rp_filter=2 on the host"
+                                    .formatted(device));
+                }
+                Files.writeString(file(device), LOOSE);
             }
         }
     }

@@ -558,6 +558,15 @@ public final class Lab implements AutoCloseable {
         return handle.isPoweredOn(node);
     }
 
-/** Returns a voter's Raft term, which every election increases. */
-public String raftTerm(String node) { return Shell.run("grep", "-rh", "--include=raft-meta", "^term=", dataDirectory(node).resolve("journal").toString()).strip().substring("term=".length()); }
+    /** Returns a voter's Raft term, which every election increases. */
+    public String raftTerm(String node) {
+        return Shell.run(
+                        "grep",
+                        "-rh",
+                        "--include=raft-meta",
+                        "^term=",
+                        dataDirectory(node).resolve("journal").toString())
+                .strip()
+                .substring("term=".length());
+    }
 }

@@ -1,6 +1,7 @@
 package dev.belay.decision.capacity;
 
 import static java.util.stream.Collectors.toMap;
+
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.VmSimulation;
 import dev.belay.decision.vm.placement.FailoverCapacity;
@@ -20,9 +21,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 
 /**
  * Finds the VMs that would lack memory after a server failure. It first assumes that all pending
@@ -67,9 +66,12 @@ public final class CapacityForecast {
      */
     public static Optional<Shortfall> worsening(List<Shortfall> before, List<Shortfall> after) {
         var missingBefore = before.stream().collect(toMap(Shortfall::vm, Shortfall::missingMiB));
-return after.stream().filter(entry -> entry.missingMiB() > missingBefore.getOrDefault(entry.vm(), 0)).findFirst(); }
+        return after.stream()
+                .filter(entry -> entry.missingMiB() > missingBefore.getOrDefault(entry.vm(), 0))
+                .findFirst();
+    }
 
-private List<Shortfall> forecast(List<Present> vms) {
+    private List<Shortfall> forecast(List<Present> vms) {
         for (var state : vms) {
             intendedServer(state).ifPresent(server -> assign(state, server));
             lockstepSecondary(state).ifPresent(server -> reserveSecondary(state, server));
@@ -102,7 +104,10 @@ private List<Shortfall> forecast(List<Present> vms) {
                                 && sync.purpose() == PairPurpose.LOCKSTEP);
         return ReplicaIds.secondary(state)
                 .map(ReplicaId::server)
-                .filter(_ -> hasSecondary && state.vm().needsLockstep() && state.vm().migrationTarget().isEmpty());
+                .filter(_ ->
+                        hasSecondary
+                                && state.vm().needsLockstep()
+                                && state.vm().migrationTarget().isEmpty());
     }
 
     private void place(Present state) {

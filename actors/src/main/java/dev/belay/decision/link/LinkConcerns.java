@@ -28,7 +28,8 @@ public final class LinkConcerns {
                         Concern.notice(
                                 "link-prober/" + report.node(),
                                 Concern.Kind.NETWORK,
-                                "The cluster links of %s are not redundant".formatted(report.node()),
+                                "The cluster links of %s are not redundant"
+                                        .formatted(report.node()),
                                 report.problem(),
                                 "Correct this, then run: belay cluster links"));
             }

@@ -129,7 +129,16 @@ public record LinkSurvey(
                                     "On %s, this link and the main link both use %s, so they fail together. Use another NIC."
                                             .formatted(report.node(), device)));
         }
-        if (reports.stream().flatMap(report -> report.nicIn(link.network()).stream()).map(LinkReport.NicAddress::mtu).distinct().count() > 1) { warnings.add("The nodes have different MTUs on this link, so it will count as down. Set the same MTU on all."); } if (!isEncrypted) {
+        if (reports.stream()
+                        .flatMap(report -> report.nicIn(link.network()).stream())
+                        .map(LinkReport.NicAddress::mtu)
+                        .distinct()
+                        .count()
+                > 1) {
+            warnings.add(
+                    "The nodes have different MTUs on this link, so it will count as down. Set the same MTU on all.");
+        }
+        if (!isEncrypted) {
             warnings.add(
                     "Disks and memory cross this link unencrypted. Keep it private, or run: belay cluster encrypt");
         }
@@ -140,7 +149,9 @@ public record LinkSurvey(
         if (link.equals(ClusterLinks.MAIN)
                 || reports.stream()
                         .flatMap(report -> report.mainNic().stream())
-                        .anyMatch(nic -> nic.network().toString().equals(link) && configured.link(link).isEmpty())) {
+                        .anyMatch(nic ->
+                                nic.network().toString().equals(link)
+                                        && configured.link(link).isEmpty())) {
             return Optional.of(
                     "The main link cannot be removed, because it has the nodes' addresses. To move it to another network, use: belay cluster set-address");
         }

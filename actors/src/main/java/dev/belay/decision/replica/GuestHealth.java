@@ -62,12 +62,20 @@ public record GuestHealth(Phase phase, Duration failingFor, Optional<String> pro
 
     private GuestHealth afterFailure(HealthCheck check, Failed failure, Duration total) {
         int limit = phase == Phase.BOOTING ? check.bootLimitSeconds() : check.timeoutSeconds();
-return total.toSeconds() < limit ? undecided(check, total) : new GuestHealth(phase, total, Optional.of(describe(check, failure))); }
+        return total.toSeconds() < limit
+                ? undecided(check, total)
+                : new GuestHealth(phase, total, Optional.of(describe(check, failure)));
+    }
 
-/** An earlier failure stays visible, but no longer justifies a restart. */
-private GuestHealth undecided(HealthCheck check, Duration total) { return new GuestHealth(phase, total, problem.map(_ -> check.describeDoubt("the guest is getting more time"))); }
+    /** An earlier failure stays visible, but no longer justifies a restart. */
+    private GuestHealth undecided(HealthCheck check, Duration total) {
+        return new GuestHealth(
+                phase,
+                total,
+                problem.map(_ -> check.describeDoubt("the guest is getting more time")));
+    }
 
-private String describe(HealthCheck check, Failed failure) {
+    private String describe(HealthCheck check, Failed failure) {
         var reason = failure.reason();
         if (!failure.isGuestAtFault()) {
             return check.describeDoubt(reason);
@@ -75,7 +83,9 @@ private String describe(HealthCheck check, Failed failure) {
         return switch (phase) {
             case PROVEN -> check.describeHang(reason);
             case BOOTING ->
-                    check.describeFailedBoot(reason + ". Look at the screen, and correct the check if the guest is up");
+                    check.describeFailedBoot(
+                            reason
+                                    + ". Look at the screen, and correct the check if the guest is up");
             case UNPROVEN ->
                     check.describeDoubt(
                             reason

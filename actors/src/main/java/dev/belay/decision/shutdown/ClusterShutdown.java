@@ -77,9 +77,9 @@ public record ClusterShutdown(
     public record ShutdownNodeReported(Instant at, Participant participant) implements Event {}
 
     /** The time still counts from the beginning. */
-public record ShutdownShortened(Instant at, Duration within) implements Event {}
+    public record ShutdownShortened(Instant at, Duration within) implements Event {}
 
-public record ShutdownAdvanced(Instant at, Phase phase) implements Event {}
+    public record ShutdownAdvanced(Instant at, Phase phase) implements Event {}
 
     public boolean keepsVmsStopped() {
         return phase == Phase.STOPPING_VMS || phase == Phase.POWERING_OFF;
@@ -98,7 +98,11 @@ public record ShutdownAdvanced(Instant at, Phase phase) implements Event {}
             // Power can fail again before the VMs have started.
             case BeginShutdown(var limit) when !keepsVmsStopped() || hasAnyNodeReturned() ->
                     Decision.accepted(new ShutdownBegan(at, limit));
-            case BeginShutdown(var limit) when !at.isBefore(beganAt) && at.plus(limit).isBefore(beganAt.plus(within)) -> Decision.accepted(new ShutdownShortened(at, Duration.between(beganAt, at.plus(limit)))); case CancelShutdown _ when keepsVmsStopped() ->
+            case BeginShutdown(var limit)
+                    when !at.isBefore(beganAt) && at.plus(limit).isBefore(beganAt.plus(within)) ->
+                    Decision.accepted(
+                            new ShutdownShortened(at, Duration.between(beganAt, at.plus(limit))));
+            case CancelShutdown _ when keepsVmsStopped() ->
                     Decision.accepted(new ShutdownAdvanced(at, Phase.STARTING_VMS));
             case RememberVms(var id, var names)
                     when id.equals(beganAt)
@@ -138,7 +142,9 @@ public record ShutdownAdvanced(Instant at, Phase phase) implements Event {}
                                                             !entry.node().equals(reported.node())),
                                             Stream.of(reported))
                                     .toList());
-            case ShutdownShortened(_, var limit) -> new ClusterShutdown(phase, beganAt, limit, vms, participants); case ShutdownAdvanced(_, var next) ->
+            case ShutdownShortened(_, var limit) ->
+                    new ClusterShutdown(phase, beganAt, limit, vms, participants);
+            case ShutdownAdvanced(_, var next) ->
                     next == Phase.NONE
                             ? NONE
                             : new ClusterShutdown(next, beganAt, within, vms, participants);

@@ -124,14 +124,25 @@ public record ShutdownSchedule(ClusterShutdown shutdown, Duration elapsed) {
      * @param mustOutlastOthers whether it is a voter, and a participant without a vote is still up
      */
     public boolean isPowerOffDue(boolean mustOutlastOthers) {
-return shutdown.keepsVmsStopped() && !isTooLate(untilLatestPowerOff()) && ((shutdown.phase() == Phase.POWERING_OFF && !mustOutlastOthers) || !untilLatestPowerOff().isPositive()); }
+        return shutdown.keepsVmsStopped()
+                && !isTooLate(untilLatestPowerOff())
+                && ((shutdown.phase() == Phase.POWERING_OFF && !mustOutlastOthers)
+                        || !untilLatestPowerOff().isPositive());
+    }
 
-public Duration untilLatestPowerOff() { return guestTime().plus(reserve().dividedBy(2)).minus(elapsed); }
+    public Duration untilLatestPowerOff() {
+        return guestTime().plus(reserve().dividedBy(2)).minus(elapsed);
+    }
 
-/** A machine that is still on well after the deadline has outlasted the outage, and nothing would switch it on again. */
-public static boolean isTooLate(Duration untilLatestPowerOff) { return untilLatestPowerOff.plus(MAX_RESERVE).isNegative(); }
+    /**
+     * A machine that is still on well after the deadline has outlasted the outage, and nothing
+     * would switch it on again.
+     */
+    public static boolean isTooLate(Duration untilLatestPowerOff) {
+        return untilLatestPowerOff.plus(MAX_RESERVE).isNegative();
+    }
 
-/**
+    /**
      * Returns whether the VMs should start again. One node that reboots while the others are still
      * shutting down is no proof that power is back.
      *

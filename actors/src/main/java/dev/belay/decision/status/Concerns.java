@@ -1,10 +1,10 @@
 package dev.belay.decision.status;
 
-import dev.belay.decision.vm.state.HealthRestarts;
-import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.state.HealthRestarts;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
@@ -40,7 +40,12 @@ final class Concerns {
         var explainedVms = new HashSet<VmName>();
         var concerns = new ArrayList<Concern>();
         for (var cause : findRootCauses(cluster)) {
-            var affectedVms = cause.affectedVms(impairedVms, view).stream().filter(vm -> !HealthRestarts.isFailing(vm.vm()) || ReplicaIds.isDownOrFailingOver(vm)).toList();
+            var affectedVms =
+                    cause.affectedVms(impairedVms, view).stream()
+                            .filter(vm ->
+                                    !HealthRestarts.isFailing(vm.vm())
+                                            || ReplicaIds.isDownOrFailingOver(vm))
+                            .toList();
             affectedVms.forEach(vm -> explainedVms.add(vmName(vm)));
             concerns.add(cause.toConcern(affectedVms, conditions, view));
         }

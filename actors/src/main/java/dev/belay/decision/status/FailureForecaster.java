@@ -1,6 +1,5 @@
 package dev.belay.decision.status;
 
-import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -15,6 +14,7 @@ import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -88,7 +88,8 @@ public final class FailureForecaster {
 
     private static boolean runsWithoutQuorum(
             Present vmState, ObservedNode failedNode, ObservedCluster cluster) {
-        return (VmCondition.of(vmState, cluster.view()).isUp() || HealthRestarts.isFailing(vmState.vm()))
+        return (VmCondition.of(vmState, cluster.view()).isUp()
+                        || HealthRestarts.isFailing(vmState.vm()))
                 && OnlyCopy.replica(vmState)
                         .filter(replica -> !replica.server().equals(failedNode.name()))
                         .isPresent();

@@ -48,12 +48,27 @@ public record HealthCheck(
 
     /** Describes a failure that justifies a restart. */
     public String describeHang(String reason) {
-        return PREFIX + target() + ") failed" + (type == Type.WATCHDOG ? "" : " for " + timeoutSeconds + " s") + ": " + reason; }
+        return PREFIX
+                + target()
+                + ") failed"
+                + (type == Type.WATCHDOG ? "" : " for " + timeoutSeconds + " s")
+                + ": "
+                + reason;
+    }
 
-/** Like {@link #describeHang}, for a guest that has not passed since it booted. */
-public String describeFailedBoot(String reason) { return PREFIX + target() + ") failed for " + bootLimitSeconds() + " s after the guest booted: " + reason; }
+    /** Like {@link #describeHang}, for a guest that has not passed since it booted. */
+    public String describeFailedBoot(String reason) {
+        return PREFIX
+                + target()
+                + ") failed for "
+                + bootLimitSeconds()
+                + " s after the guest booted: "
+                + reason;
+    }
 
-public int bootLimitSeconds() { return Math.max(bootSeconds, timeoutSeconds); }
+    public int bootLimitSeconds() {
+        return Math.max(bootSeconds, timeoutSeconds);
+    }
 
     /** Describes a failure that may be caused by the check itself or by the network. */
     public String describeDoubt(String reason) {

@@ -103,7 +103,10 @@ class CapacityForecastTest {
         var small = List.of(new Shortfall(new VmName("a"), Optional.of(ALPHA), 100));
         var large = List.of(new Shortfall(new VmName("a"), Optional.of(ALPHA), 200));
         assertThat(CapacityForecast.worsening(large, large)).isEmpty();
-        assertThat(CapacityForecast.worsening(large, small)).isEmpty(); var other = new Shortfall(new VmName("b"), Optional.of(ALPHA), 1); assertThat(CapacityForecast.worsening(large, List.of(small.getFirst(), other))).contains(other);
+        assertThat(CapacityForecast.worsening(large, small)).isEmpty();
+        var other = new Shortfall(new VmName("b"), Optional.of(ALPHA), 1);
+        assertThat(CapacityForecast.worsening(large, List.of(small.getFirst(), other)))
+                .contains(other);
         assertThat(CapacityForecast.worsening(small, large)).contains(large.getFirst());
     }
 }

@@ -63,7 +63,9 @@ class GuestHealthJudgmentTest {
                         "ffrffrff",
                         "hung",
                         "pnn",
-                        "doubtful", "pffef", "doubtful")
+                        "doubtful",
+                        "pffef",
+                        "doubtful")
                 .forEach((probes, expected) ->
                         assertThat(verdict(GuestHealth.BOOTING, probes))
                                 .as(probes)

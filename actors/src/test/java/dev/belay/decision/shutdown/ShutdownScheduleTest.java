@@ -93,7 +93,18 @@ class ShutdownScheduleTest {
         var poweringOff =
                 after(BEGUN, new ClusterShutdown.AdvanceShutdown(NOW, Phase.POWERING_OFF));
         assertThat(at(BEGUN, 254).isPowerOffDue(false)).isFalse();
-        assertThat(at(BEGUN, 255).isPowerOffDue(true)).isTrue(); assertThat(at(poweringOff, 999).isPowerOffDue(false)).as("long afterward").isFalse(); assertThat(at(after(BEGUN, new ClusterShutdown.BeginShutdown(Duration.ofMinutes(1))), 50).isPowerOffDue(true)).as("shortened").isTrue();
+        assertThat(at(BEGUN, 255).isPowerOffDue(true)).isTrue();
+        assertThat(at(poweringOff, 999).isPowerOffDue(false)).as("long afterward").isFalse();
+        assertThat(
+                        at(
+                                        after(
+                                                BEGUN,
+                                                new ClusterShutdown.BeginShutdown(
+                                                        Duration.ofMinutes(1))),
+                                        50)
+                                .isPowerOffDue(true))
+                .as("shortened")
+                .isTrue();
         assertThat(at(poweringOff, 9).isPowerOffDue(true)).isFalse();
         assertThat(at(poweringOff, 9).isPowerOffDue(false)).isTrue();
     }

@@ -1,13 +1,13 @@
 package dev.belay.cli.cluster;
 
-import java.util.Set;
-import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.ApiClient.Response;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -28,7 +28,10 @@ import picocli.CommandLine.Spec;
 final class ShutdownCommand implements Callable<Integer> {
     private static final String PATH = "/cluster/shutdown";
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
-    private static final Duration RETRY_TIME = Duration.ofSeconds(30); private static final Set<String> RETRYABLE_CODES = Set.of("", "outcome-unknown", "not-responding", "not-ready"); private static final int MAX_LISTED_VMS = 10;
+    private static final Duration RETRY_TIME = Duration.ofSeconds(30);
+    private static final Set<String> RETRYABLE_CODES =
+            Set.of("", "outcome-unknown", "not-responding", "not-ready");
+    private static final int MAX_LISTED_VMS = 10;
 
     @ParentCommand private ClusterCommand cluster;
     @Spec private CommandSpec spec;
@@ -61,21 +64,35 @@ final class ShutdownCommand implements Callable<Integer> {
             if (!isConfirmed && Session.hasTerminal()) {
                 session.requireConfirmation("Stop all VMs and power off all nodes?");
             }
-            follow(
-                    session,
-                    begin(session, limit));
+            follow(session, begin(session, limit));
         });
     }
 
     /** Retries, because the power failure may just have taken down a node. */
-private static Response begin(Session session, Duration limit) throws InterruptedException {
-var start = TimeMark.now();
-while (true) { try {
-return session.client().sendWithoutBody("POST", PATH + "?withinSeconds=" + Math.max(60, limit.toSeconds() - start.elapsed().toSeconds()));
-} catch (CliException e) { if (!RETRYABLE_CODES.contains(e.code()) || start.isOlderThan(RETRY_TIME)) { throw e; }
-session.report(start.elapsed(), "the cluster has not accepted the request; retrying"); Thread.sleep(Duration.ofSeconds(2)); } } }
+    private static Response begin(Session session, Duration limit) throws InterruptedException {
+        var start = TimeMark.now();
+        while (true) {
+            try {
+                return session.client()
+                        .sendWithoutBody(
+                                "POST",
+                                PATH
+                                        + "?withinSeconds="
+                                        + Math.max(
+                                                60,
+                                                limit.toSeconds() - start.elapsed().toSeconds()));
+            } catch (CliException e) {
+                if (!RETRYABLE_CODES.contains(e.code()) || start.isOlderThan(RETRY_TIME)) {
+                    throw e;
+                }
+                session.report(
+                        start.elapsed(), "the cluster has not accepted the request; retrying");
+                Thread.sleep(Duration.ofSeconds(2));
+            }
+        }
+    }
 
-private static void cancel(Session session) throws InterruptedException {
+    private static void cancel(Session session) throws InterruptedException {
         var response = session.client().sendWithoutBody("DELETE", PATH);
         session.printSummary(
                 response,

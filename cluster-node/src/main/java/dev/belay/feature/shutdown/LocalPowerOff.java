@@ -1,10 +1,10 @@
 package dev.belay.feature.shutdown;
 
-import dev.belay.decision.shutdown.ShutdownSchedule;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.shutdown.ClusterShutdown.Participant;
+import dev.belay.decision.shutdown.ShutdownSchedule;
 import dev.belay.feature.NodeContext;
 import dev.belay.model.ServerName;
 import dev.belay.os.Await;
@@ -26,20 +26,33 @@ final class LocalPowerOff {
 
     private final NodeContext node;
     private final ShutdownClock clock;
-    private final PowerOffDeadline deadline; private Optional<ClusterShutdown> deadlineSavedFor = Optional.empty(); private Instant handledShutdown = Instant.MIN;
+    private final PowerOffDeadline deadline;
+    private Optional<ClusterShutdown> deadlineSavedFor = Optional.empty();
+    private Instant handledShutdown = Instant.MIN;
 
     LocalPowerOff(NodeContext node, ShutdownClock clock) {
         this.node = node;
-        this.clock = clock; this.deadline = new PowerOffDeadline(node.settings().dataDir().resolve("power-off-deadline"), node.settings().bootId());
+        this.clock = clock;
+        this.deadline =
+                new PowerOffDeadline(
+                        node.settings().dataDir().resolve("power-off-deadline"),
+                        node.settings().bootId());
     }
 
     void poll() {
-var reading = clock.read();
-if (reading.isEmpty()) { if (deadline.isDue()) { powerOff(); } }
-else if (reading.get().schedule().shutdown().keepsVmsStopped()) { takePart(reading.get()); }
-else { deadline.clear(); } }
+        var reading = clock.read();
+        if (reading.isEmpty()) {
+            if (deadline.isDue()) {
+                powerOff();
+            }
+        } else if (reading.get().schedule().shutdown().keepsVmsStopped()) {
+            takePart(reading.get());
+        } else {
+            deadline.clear();
+        }
+    }
 
-private void takePart(ShutdownClock.Reading reading) {
+    private void takePart(ShutdownClock.Reading reading) {
         var shutdown = reading.schedule().shutdown();
         var name = node.settings().self().name();
         var bootId = node.settings().bootId();
@@ -52,14 +65,23 @@ private void takePart(ShutdownClock.Reading reading) {
             if (!self.hasReturned() && isReadyForVms(name)) {
                 report(shutdown, new Participant(name, self.bootId(), true));
             }
-        } else if (!handledShutdown.equals(shutdown.beganAt())) { awaitTurn(reading.schedule()); } }
+        } else if (!handledShutdown.equals(shutdown.beganAt())) {
+            awaitTurn(reading.schedule());
+        }
+    }
 
-private void awaitTurn(ShutdownSchedule schedule) {
-var shutdown = schedule.shutdown();
-if (schedule.isPowerOffDue(mustOutlastOthers(shutdown))) { handledShutdown = shutdown.beganAt(); powerOff(); }
-else if (!deadlineSavedFor.equals(Optional.of(shutdown))) { deadline.save(schedule.untilLatestPowerOff()); deadlineSavedFor = Optional.of(shutdown); } }
+    private void awaitTurn(ShutdownSchedule schedule) {
+        var shutdown = schedule.shutdown();
+        if (schedule.isPowerOffDue(mustOutlastOthers(shutdown))) {
+            handledShutdown = shutdown.beganAt();
+            powerOff();
+        } else if (!deadlineSavedFor.equals(Optional.of(shutdown))) {
+            deadline.save(schedule.untilLatestPowerOff());
+            deadlineSavedFor = Optional.of(shutdown);
+        }
+    }
 
-private boolean isReadyForVms(ServerName name) {
+    private boolean isReadyForVms(ServerName name) {
         return node.model()
                 .view()
                 .server(name)
@@ -87,7 +109,8 @@ private boolean isReadyForVms(ServerName name) {
                                 Optional.empty()));
     }
 
-    private void powerOff() { deadline.clear();
+    private void powerOff() {
+        deadline.clear();
         if (!node.settings().isEnabled("cluster.power-off")) {
             LOG.warn(
                     "cluster shutdown: this machine stays on, because belay.cluster.power-off is false");

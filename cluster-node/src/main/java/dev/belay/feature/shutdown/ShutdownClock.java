@@ -19,7 +19,8 @@ final class ShutdownClock {
     private TimeMark firstSeen = TimeMark.now();
     private TimeMark participantsChanged = TimeMark.now();
     private Duration missedTime = Duration.ZERO;
-    private boolean sawBeginning; private Instant requestedHere = Instant.MIN;
+    private boolean sawBeginning;
+    private Instant requestedHere = Instant.MIN;
 
     /**
      * The shutdown at one moment.
@@ -33,8 +34,12 @@ final class ShutdownClock {
         this.node = node;
     }
 
-/** A node that is asked to shut the cluster down takes part, even if it has only just started. */
-synchronized void onRequested(Instant beganAt) { requestedHere = beganAt; }
+    /**
+     * A node that is asked to shut the cluster down takes part, even if it has only just started.
+     */
+    synchronized void onRequested(Instant beganAt) {
+        requestedHere = beganAt;
+    }
 
     /**
      * Returns empty while the cluster log is replayed, because that passes through past shutdowns.
@@ -59,6 +64,7 @@ synchronized void onRequested(Instant beganAt) { requestedHere = beganAt; }
         return Optional.of(
                 new Reading(
                         new ShutdownSchedule(shutdown, missedTime.plus(firstSeen.elapsed())),
-                        sawBeginning || requestedHere.equals(shutdown.beganAt()), participantsChanged.elapsed()));
+                        sawBeginning || requestedHere.equals(shutdown.beganAt()),
+                        participantsChanged.elapsed()));
     }
 }

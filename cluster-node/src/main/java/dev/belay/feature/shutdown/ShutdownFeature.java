@@ -1,7 +1,5 @@
 package dev.belay.feature.shutdown;
 
-import java.time.Instant;
-import java.util.function.Consumer;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.status.Concern;
@@ -11,7 +9,9 @@ import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.os.PeriodicTask;
+import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** Wires up the cluster shutdown. */
 public final class ShutdownFeature {

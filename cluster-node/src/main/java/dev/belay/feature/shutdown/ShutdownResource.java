@@ -1,7 +1,5 @@
 package dev.belay.feature.shutdown;
 
-import java.time.Instant;
-import java.util.function.Consumer;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.VmState;
@@ -14,7 +12,9 @@ import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -70,7 +70,7 @@ record ShutdownResource(ApiContext api, Consumer<Instant> onRequested) implement
             HttpRequest request, String description, ClusterShutdown.Input input) {
         var shutdown = api.submit(request, description, Singletons.SHUTDOWN, input);
         onRequested.accept(shutdown.beganAt());
-// A client that polls next must not mistake the earlier state for a cancellation.
+        // A client that polls next must not mistake the earlier state for a cancellation.
         HandlerGroup.pollUntil(
                 api.limits().requestTimeout(),
                 () ->

@@ -1,10 +1,7 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.status.Concern;
-import java.time.Instant;
-import java.util.Comparator;
-import java.util.Optional;
 import dev.belay.decision.Failover;
+import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
@@ -13,17 +10,26 @@ import dev.belay.model.VmName;
 import dev.belay.os.PeriodicTask;
 import dev.belay.replica.ServerInspector;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
 
 /** Regularly probes the guests on this server that have a health check. */
 public final class GuestHealthTask {
     private static final Duration INTERVAL = Duration.ofSeconds(5);
 
     /** A restart itself is over too quickly to raise an alert. */
-private static final Duration RESTART_NOTICE_TIME = Duration.ofMinutes(15);
+    private static final Duration RESTART_NOTICE_TIME = Duration.ofMinutes(15);
 
-private GuestHealthTask() {}
+    private GuestHealthTask() {}
 
-    public static PeriodicTask of(NodeContext node) { node.statusSources().addConcernSource(() -> node.model().activeVms().values().stream().filter(state -> state.spec().healthCheck().isPresent()).flatMap(state -> restartNotice(state).stream()).toList());
+    public static PeriodicTask of(NodeContext node) {
+        node.statusSources()
+                .addConcernSource(() ->
+                        node.model().activeVms().values().stream()
+                                .filter(state -> state.spec().healthCheck().isPresent())
+                                .flatMap(state -> restartNotice(state).stream())
+                                .toList());
         return new PeriodicTask(
                 "guest-health",
                 "check the guests' health",
@@ -49,7 +55,15 @@ private GuestHealthTask() {}
                 || HealthRestarts.isExcused(state, node.model().view());
     }
 
-private static Optional<Concern> restartNotice(VmState.Present state) {
-return HealthRestarts.restartsSince(state.vm(), Instant.now().minus(RESTART_NOTICE_TIME)).max(Comparator.comparing(Failover::startedAt))
-.map(restart -> Concern.notice("restarted/" + state.name(), Concern.Kind.VM, state.name() + " was restarted because it hung", "Cause: " + restart.cause() + ".", "Check the guest's logs, and: belay vm failovers " + state.name())); }
+    private static Optional<Concern> restartNotice(VmState.Present state) {
+        return HealthRestarts.restartsSince(state.vm(), Instant.now().minus(RESTART_NOTICE_TIME))
+                .max(Comparator.comparing(Failover::startedAt))
+                .map(restart ->
+                        Concern.notice(
+                                "restarted/" + state.name(),
+                                Concern.Kind.VM,
+                                state.name() + " was restarted because it hung",
+                                "Cause: " + restart.cause() + ".",
+                                "Check the guest's logs, and: belay vm failovers " + state.name()));
+    }
 }

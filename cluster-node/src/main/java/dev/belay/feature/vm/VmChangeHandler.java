@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import java.util.stream.Stream;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
 import dev.belay.decision.vm.placement.DeviceIdentity;
@@ -23,6 +22,7 @@ import dev.belay.spec.HealthCheckSection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -203,7 +203,16 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                                         .withShutdown(current.shutdown()));
         if (hasSameRequirements) {
             return new VmCreationHandler.ValidatedSpec(
-                    newSpec, Stream.concat(creationHandler.unknownDependencyWarnings(newSpec, List.of()).stream(), HealthCheckSection.warnings(newSpec).stream().filter(_ -> !newSpec.healthCheck().equals(current.healthCheck()))).toList());
+                    newSpec,
+                    Stream.concat(
+                                    creationHandler
+                                            .unknownDependencyWarnings(newSpec, List.of())
+                                            .stream(),
+                                    HealthCheckSection.warnings(newSpec).stream()
+                                            .filter(_ ->
+                                                    !newSpec.healthCheck()
+                                                            .equals(current.healthCheck())))
+                            .toList());
         }
         var validated =
                 creationHandler.validate(newSpec, withoutUnneededImages(vm, newSpec), List.of());

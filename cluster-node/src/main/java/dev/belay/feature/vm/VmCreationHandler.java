@@ -469,9 +469,16 @@ record VmCreationHandler(
         }
         // The VMs start one at a time, so that each placement accounts for the previous VMs and the
         // load is spread over the servers.
-        try { return plans.stream().map(plan -> startIfRequested(plan, start)).toList(); } catch (ProblemException e) {
-var problem = e.problem();
-throw new ProblemException(problem.code(), "All VMs were created, but not all were started. " + problem.detail().replace(VmResource.NOTHING_CHANGED, ""), problem.hint()); }
+        try {
+            return plans.stream().map(plan -> startIfRequested(plan, start)).toList();
+        } catch (ProblemException e) {
+            var problem = e.problem();
+            throw new ProblemException(
+                    problem.code(),
+                    "All VMs were created, but not all were started. "
+                            + problem.detail().replace(VmResource.NOTHING_CHANGED, ""),
+                    problem.hint());
+        }
     }
 
     private VmView startIfRequested(Plan plan, boolean start) {

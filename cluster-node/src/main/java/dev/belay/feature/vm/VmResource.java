@@ -352,8 +352,9 @@ public final class VmResource {
         var vm = parseName(name);
         boolean kill = QueryParameters.parseAndValidate(request, "kill").flag("kill", false);
         // Rebooting a VM that is shutting down amounts to starting it.
-VmCreationHandler.RequestSender sender = requireVm(vm).vm().shouldRun() ? this::submit : this::admitAndSubmit;
-var state = new VmReboot(vm, sender, () -> requireVm(vm)).run(kill);
+        VmCreationHandler.RequestSender sender =
+                requireVm(vm).vm().shouldRun() ? this::submit : this::admitAndSubmit;
+        var state = new VmReboot(vm, sender, () -> requireVm(vm)).run(kill);
         return Responses.json(202, VmView.of(vm, state, reader.view()));
     }
 

@@ -50,9 +50,13 @@ public final class GuestHealthMonitor {
     }
 
     /** An installer or rescue system that was booted once from a CD is not expected to pass. */
-private synchronized void onBoot() { if (replica.spec().bootOnce().isEmpty() || health.phase() == GuestHealth.Phase.PROVEN) { health = health.afterReset(); } }
+    private synchronized void onBoot() {
+        if (replica.spec().bootOnce().isEmpty() || health.phase() == GuestHealth.Phase.PROVEN) {
+            health = health.afterReset();
+        }
+    }
 
-synchronized void onQmpEvent(String name) {
+    synchronized void onQmpEvent(String name) {
         if (name.equals("WATCHDOG") && replica.hasActiveGuest()) {
             hasNewExpiry = true;
         } else if (name.equals("RESET") && replica.hasActiveGuest()) {
@@ -100,7 +104,16 @@ synchronized void onQmpEvent(String name) {
         var result =
                 check.type() == HealthCheck.Type.AGENT
                         ? GuestProbes.agent(replica.files().agentSocket())
-                        : check.address().or(spec::firstAddress).map(address -> GuestProbes.tcp(address, check.port().orElseThrow(), spec.nics())).orElse(new GuestHealth.Failed("the guest's IP address is unknown; set healthCheck.address", false));onResult(
+                        : check.address()
+                                .or(spec::firstAddress)
+                                .map(address ->
+                                        GuestProbes.tcp(
+                                                address, check.port().orElseThrow(), spec.nics()))
+                                .orElse(
+                                        new GuestHealth.Failed(
+                                                "the guest's IP address is unknown; set healthCheck.address",
+                                                false));
+        onResult(
                 check,
                 result instanceof GuestHealth.Failed && isExcused.getAsBoolean()
                         ? new GuestHealth.Excused()

@@ -1,11 +1,10 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.os.TimeMark;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.guest.GuestCrashDetector;
 import dev.belay.qemu.guest.GuestPauseTracker;
 import dev.belay.qemu.guest.GuestStopMonitor;
@@ -75,7 +74,8 @@ public final class Replica {
     /** The replica's persistent record, including its spec, processes and taps. */
     private volatile Manifest manifest;
 
-    private volatile boolean awaitingMigration; private volatile TimeMark freezeBegan = TimeMark.now();
+    private volatile boolean awaitingMigration;
+    private volatile TimeMark freezeBegan = TimeMark.now();
     private volatile Optional<String> resizeFailure = Optional.empty();
     private volatile PairRole pairRole = new PairRole.Alone();
     private volatile @Nullable PairListener pairListener;
@@ -368,7 +368,10 @@ public final class Replica {
     public Optional<String> problem() {
         var other = problemBesidesHealthCheck();
         // A failed check comes first, because it can restart the VM.
-        return health.problem().filter(_ -> isRunning()).map(verdict -> verdict + other.map(text -> ". Also, " + text).orElse("")).or(() -> other);
+        return health.problem()
+                .filter(_ -> isRunning())
+                .map(verdict -> verdict + other.map(text -> ". Also, " + text).orElse(""))
+                .or(() -> other);
     }
 
     private Optional<String> problemBesidesHealthCheck() {
@@ -442,10 +445,18 @@ public final class Replica {
     }
 
     boolean tryBeginFreeze() {
-        boolean hasBegun = freezeInProgress.compareAndSet(false, true); if (hasBegun) { freezeBegan = TimeMark.now(); } return hasBegun; }
+        boolean hasBegun = freezeInProgress.compareAndSet(false, true);
+        if (hasBegun) {
+            freezeBegan = TimeMark.now();
+        }
+        return hasBegun;
+    }
 
-/** A freeze never ends if the guest hangs during it. */
-boolean isFreezeRecent() { return isFreezeInProgress() && !freezeBegan.isOlderThan(spec().guestOs().freezeTimeout().plusMinutes(1)); }
+    /** A freeze never ends if the guest hangs during it. */
+    boolean isFreezeRecent() {
+        return isFreezeInProgress()
+                && !freezeBegan.isOlderThan(spec().guestOs().freezeTimeout().plusMinutes(1));
+    }
 
     void endFreeze() {
         freezeInProgress.set(false);

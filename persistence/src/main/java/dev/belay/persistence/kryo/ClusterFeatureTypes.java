@@ -61,6 +61,11 @@ final class ClusterFeatureTypes {
         registry.nested(963, ClusterShutdown.CancelShutdown.class, since(4));
         registry.nested(964, ClusterShutdown.RememberVms.class, since(4));
         registry.nested(965, ClusterShutdown.ReportParticipant.class, since(4));
-        registry.nested(966, ClusterShutdown.AdvanceShutdown.class, since(4)); registry.persisted(967, "cluster.ShutdownShortened/1", ClusterShutdown.ShutdownShortened.class, since(4));
+        registry.nested(966, ClusterShutdown.AdvanceShutdown.class, since(4));
+        registry.persisted(
+                967,
+                "cluster.ShutdownShortened/1",
+                ClusterShutdown.ShutdownShortened.class,
+                since(4));
     }
 }

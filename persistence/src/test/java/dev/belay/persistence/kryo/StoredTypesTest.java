@@ -906,7 +906,10 @@ class StoredTypesTest {
                 new ClusterShutdown.ShutdownNodeReported(TIMESTAMP, node));
         samples.put(
                 "cluster.ShutdownAdvanced/1",
-                new ClusterShutdown.ShutdownAdvanced(TIMESTAMP, phase)); samples.put("cluster.ShutdownShortened/1", new ClusterShutdown.ShutdownShortened(TIMESTAMP, within));
+                new ClusterShutdown.ShutdownAdvanced(TIMESTAMP, phase));
+        samples.put(
+                "cluster.ShutdownShortened/1",
+                new ClusterShutdown.ShutdownShortened(TIMESTAMP, within));
         samples.put("cluster.state.CapacityPolicy/1", new CapacityPolicy(true));
         samples.put(
                 "cluster.CapacityPolicySet/1",

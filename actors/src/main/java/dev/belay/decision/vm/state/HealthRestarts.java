@@ -1,13 +1,13 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.Failover;
-import java.util.stream.Stream;
 import dev.belay.decision.Component;
+import dev.belay.decision.Failover;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
+import java.util.stream.Stream;
 
 /** The conditions for restarting a VM whose {@link HealthCheck} has failed. */
 public final class HealthRestarts {
@@ -61,11 +61,17 @@ public final class HealthRestarts {
     }
 
     private static boolean isLimitReached(Vm vm, Instant now) {
-        return restartsSince(vm, now.minus(HealthCheck.RESTART_WINDOW)).count() >= vm.spec().healthCheck().orElseThrow().maxRestarts(); }
+        return restartsSince(vm, now.minus(HealthCheck.RESTART_WINDOW)).count()
+                >= vm.spec().healthCheck().orElseThrow().maxRestarts();
+    }
 
-public static Stream<Failover> restartsSince(Vm vm, Instant start) { return vm.failoverReports().stream().filter(report -> HealthCheck.isFailure(report.cause()) && report.startedAt().isAfter(start)); }
+    public static Stream<Failover> restartsSince(Vm vm, Instant start) {
+        return vm.failoverReports().stream()
+                .filter(report ->
+                        HealthCheck.isFailure(report.cause()) && report.startedAt().isAfter(start));
+    }
 
-public static boolean isFailing(Vm vm) {
+    public static boolean isFailing(Vm vm) {
         return vm.problem().map(Vm.Problem::description).filter(HealthCheck::isFailure).isPresent();
     }
 

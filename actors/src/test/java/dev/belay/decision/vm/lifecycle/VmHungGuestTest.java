@@ -115,7 +115,8 @@ class VmHungGuestTest {
     @Test
     void ignoresDoubtsAndVerdictsOfAnEarlierCheck() {
         assertThat(restarts(RUNNING, BOTH_SERVERS_UP, CHECK.describeDoubt("silent"))).isFalse();
-        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("80", "8080"))).isFalse(); assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("20 s", "15 s"))).isFalse();
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("80", "8080"))).isFalse();
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("20 s", "15 s"))).isFalse();
     }
 
     @Test
