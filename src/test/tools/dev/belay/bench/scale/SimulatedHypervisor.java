@@ -1,5 +1,6 @@
 package dev.belay.bench.scale;
 
+import java.util.function.BooleanSupplier;
 import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
@@ -321,4 +322,8 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     public boolean hasRunningDiskJob(VmName vm) {
         return false;
     }
+
+@Override public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) {
+// A simulated VM has no guest.
+}
 }
