@@ -48,6 +48,8 @@ struct path *choose_path(struct peer *peer) {
   }
   for (struct path *path = peer->paths; path < end; path++) update_statistics(path, freshest);
 
+  peer->calm_ticks++;
+
   // A reinstalled peer knows only the main link.
   if (freshest->silent_ticks >= FALLBACK_TICKS) return peer->main;
   if (!freshest->has_advanced) return active;
@@ -56,10 +58,12 @@ struct path *choose_path(struct peer *peer) {
   // After a stall, one path is far ahead until the next probe arrives on the others.
   uint64_t lag = freshest->acknowledged_round - active->acknowledged_round;
   peer->lagging_ticks = lag >= MAX_LAG_ROUNDS - 1 ? peer->lagging_ticks + 1 : 0;
+  if (peer->lagging_ticks > 0) peer->calm_ticks = 0;
   if (lag >= MAX_LAG_ROUNDS && peer->lagging_ticks > 1) return replace_faulty(peer, freshest);
 
   for (struct path *path = peer->paths; path < end; path++) {
     if (!path->has_advanced || path->acknowledged_round < active->acknowledged_round) continue;
+    if (losses(active) > losses(path)) peer->calm_ticks = 0;
     if (losses(active) - losses(path) >= MAX_EXTRA_LOSSES) return replace_faulty(peer, path);
     if (path < active && path->clean_ticks > HISTORY_TICKS + path->hold_ticks) return return_to(path);
   }

@@ -27,6 +27,7 @@ struct peer {
   in_addr_t address;
   struct path paths[MAX_LINKS]; // in order of preference
   int path_count, lagging_ticks;
+  uint64_t calm_ticks; // since the path in use last did worse than another
   struct path *main;
   struct path *active; // NULL at first, which keeps the route of the previous process
 };

@@ -123,15 +123,15 @@ static void on_probe(struct path *path, const struct probe *probe, int device, u
   if (micros < 1e7) path->round_trip_micros += (micros - path->round_trip_micros) / 16; // unless a clock was set
 }
 
-// One line per path: PEER VIA IS_ACTIVE HAS_ANSWERED SILENT_MILLIS LOSS_PERCENT ROUND_TRIP_MICROS RECEIVING_DEVICE
+// One line per path: PEER VIA IS_ACTIVE HAS_ANSWERED SILENT_MILLIS LOSS_PERCENT ROUND_TRIP_MICROS RECEIVING_DEVICE CALM_MILLIS
 static void send_status(const struct sockaddr_in *client) {
-  static char text[MAX_PEERS * MAX_LINKS * 96];
+  static char text[MAX_PEERS * MAX_LINKS * 128];
   int length = 0;
   FOR_EACH_PEER(peer) FOR_EACH_PATH(path, peer) {
     char address[INET_ADDRSTRLEN], via[INET_ADDRSTRLEN];
-    length += sprintf(text + length, "%s %s %d %d %lu %.0f %.0f %d\n", inet_ntop(AF_INET, &peer->address, address, sizeof address),
+    length += sprintf(text + length, "%s %s %d %d %lu %.0f %.0f %d %lu\n", inet_ntop(AF_INET, &peer->address, address, sizeof address),
                       inet_ntop(AF_INET, &path->via, via, sizeof via), path == peer->active, path->acknowledged_round > 0,
-                      path->silent_ticks * TICK_MS, 100 * path->loss, path->round_trip_micros, path->device);
+                      path->silent_ticks * TICK_MS, 100 * path->loss, path->round_trip_micros, path->device, peer->calm_ticks * TICK_MS);
   }
   sendto(listener, text, length, 0, client, sizeof *client);
 }

@@ -1,5 +1,6 @@
 package dev.belay.link;
 
+import dev.belay.os.Await;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.link.ClusterLinks;
@@ -41,7 +42,7 @@ public final class LocalLinks {
     private final NodeDirectory nodes;
     private final Path savedFile;
     private final LinkRouting routing;
-    private final LinkProber prober;
+    private final LinkProber prober; private final ElectionDelay electionDelay = new ElectionDelay();
 
     /** A host name that stops resolving keeps its last address. */
     private final Map<ServerName, String> nodeAddresses = new ConcurrentHashMap<>();
@@ -52,7 +53,7 @@ public final class LocalLinks {
     private int unansweredQueries;
     private boolean isTornDown;
     private boolean hasApplied;
-    private LinkPlan plan = LinkPlan.NONE;
+    private volatile LinkPlan plan = LinkPlan.NONE;
     private volatile List<NicAddress> nics = List.of();
     private volatile List<LinkPath> paths = List.of();
     private volatile String problem = "";
@@ -247,4 +248,7 @@ public final class LocalLinks {
                 paths,
                 problem);
     }
+
+/** Blocks briefly if a link has just failed; see {@link ElectionDelay}. */
+public void awaitSwitch() { if (!plan.equals(LinkPlan.NONE)) { prober.timeSinceDisturbance().map(electionDelay::remaining).filter(Duration::isPositive).ifPresent(delay -> Await.sleepMillis(delay.toMillis())); } }
 }

@@ -161,8 +161,7 @@ public final class RunningNode {
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
         var journal =
-                startJournal(
-                        settings, () -> serverServices.ifPresent(RunningNode::invalidateDisks));
+                startJournal(settings, links, () -> serverServices.ifPresent(RunningNode::invalidateDisks));
         // Install this handler after the journal has started. Otherwise Ratis would replace it with
         // a handler that ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
@@ -243,10 +242,10 @@ public final class RunningNode {
         services.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
     }
 
-    private static RaftJournal startJournal(NodeSettings settings, Runnable onRollback) {
+    private static RaftJournal startJournal(NodeSettings settings, LocalLinks links, Runnable onRollback) {
         var journalSettings =
                 journalSettings(settings)
-                        .withElectionTimeouts(
+                        .withBeforePreVote(links::awaitSwitch).withElectionTimeouts(
                                 settings.duration("journal.election-timeout-min"),
                                 settings.duration("journal.election-timeout-max"));
         try {

@@ -130,7 +130,7 @@ class PausedLeaderTest {
                 settings.attemptTimeout(),
                 settings.requestTimeout(),
                 settings.snapshotThreshold(),
-                settings.recoveryId());
+                settings.recoveryId(), () -> {});
     }
 
     private TestVoters createVoters(List<Integer> ports, boolean joinExistingGroup) {

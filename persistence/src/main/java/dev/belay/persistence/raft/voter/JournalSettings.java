@@ -18,6 +18,7 @@ import java.util.UUID;
  *     write is reported as having an unknown outcome.
  * @param snapshotThreshold the number of Raft entries between snapshots
  * @param recoveryId the Raft group ID of a recovered cluster, which locks out its former nodes
+ * @param beforePreVote may block to postpone an election
  */
 @RecordBuilder
 public record JournalSettings(
@@ -30,7 +31,7 @@ public record JournalSettings(
         Duration attemptTimeout,
         Duration requestTimeout,
         long snapshotThreshold,
-        Optional<UUID> recoveryId) {
+        Optional<UUID> recoveryId, Runnable beforePreVote) {
 
     /** Specifies how a voter without a log joins the Raft group. */
     public enum BootstrapMode {
@@ -70,7 +71,7 @@ public record JournalSettings(
                 Duration.ofSeconds(1),
                 Duration.ofSeconds(5),
                 20_000,
-                Optional.empty());
+                Optional.empty(), () -> {});
     }
 
     public JournalSettings withElectionTimeouts(Duration min, Duration max) {
@@ -87,7 +88,9 @@ public record JournalSettings(
                 .build();
     }
 
-    public JournalSettings withSnapshotThreshold(long entries) {
+    public JournalSettings withBeforePreVote(Runnable action) { return JournalSettingsBuilder.builder(this).beforePreVote(action).build(); }
+
+public JournalSettings withSnapshotThreshold(long entries) {
         return JournalSettingsBuilder.builder(this).snapshotThreshold(entries).build();
     }
 

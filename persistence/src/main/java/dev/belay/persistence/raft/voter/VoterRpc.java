@@ -46,7 +46,7 @@ final class VoterRpc implements RpcType {
     }
 
     private static final String PERMIT_KEY = "belay.voice";
-    private static final String GROUP_KEY = "belay.group";
+    private static final String SETTINGS_KEY = "belay.settings";
     private static final String INACTIVE_MESSAGE =
             "This voter is inactive until it has verified that its data was not rolled back";
 
@@ -63,7 +63,7 @@ final class VoterRpc implements RpcType {
     static Parameters parameters(VotingPermit permit, JournalSettings settings) {
         var parameters = new Parameters();
         parameters.put(PERMIT_KEY, permit, VotingPermit.class);
-        parameters.put(GROUP_KEY, RatisConfig.group(settings), RaftGroup.class);
+        parameters.put(SETTINGS_KEY, settings, JournalSettings.class);
         return parameters;
     }
 
@@ -72,17 +72,16 @@ final class VoterRpc implements RpcType {
         return new Factory(
                 new GrpcFactory(parameters),
                 parameters.getNonNull(PERMIT_KEY, VotingPermit.class),
-                parameters.getNonNull(GROUP_KEY, RaftGroup.class));
+                parameters.getNonNull(SETTINGS_KEY, JournalSettings.class));
     }
 
     private final class Factory implements ServerFactory {
         private final GrpcFactory grpc;
-        private final RaftGroup group;
+        private final RaftGroup group; private final Runnable beforePreVote;
         private final VotingPermit permit;
         private volatile @Nullable GrpcServicesImpl services;
 
-        private Factory(GrpcFactory grpc, VotingPermit permit, RaftGroup group) {
-            this.group = group;
+        private Factory(GrpcFactory grpc, VotingPermit permit, JournalSettings settings) { this.group = RatisConfig.group(settings); this.beforePreVote = settings.beforePreVote();
             this.grpc = grpc;
             this.permit = permit;
         }
@@ -110,7 +109,7 @@ final class VoterRpc implements RpcType {
             return proxy(
                     RaftServerRpc.class,
                     (_, method, arguments) -> {
-                        if (method.getName().equals("requestVote") && !permit.isGranted()) {
+                        if (arguments != null && arguments[0] instanceof RequestVoteRequestProto vote && vote.getPreVote()) { beforePreVote.run(); } if (method.getName().equals("requestVote") && !permit.isGranted()) {
                             throw new IOException(INACTIVE_MESSAGE);
                         }
                         if (method.getName().equals("addRaftPeers")) {
