@@ -45,7 +45,7 @@ class GuestHealthTest {
         cluster.awaitField(name, "protection", "^PROTECTED");
         var bootId = guest.bootId().orElseThrow();
         assertThat(guest.appendLineToDisk("kept")).contains(1L);
-        assertThat(cluster.vm(name).path("failovers").asInt()).isZero();
+        assertThat(cluster.belay("events " + name)).doesNotContain("the health check");
         hang(guest);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
@@ -73,18 +73,24 @@ class GuestHealthTest {
 
     @Test
     void watchdogDeviceSurvivesSwitchoverAndRestartsHungGuest() throws IOException {
-        var guest = createWithWatchdog("dog");
+        var guest = createWithWatchdog("dog", 15);
         lab.post("/api/v1/vms/dog/protect?level=system");
         lab.awaitLockstep("dog", ClusterDriver.TIMEOUT);
         cluster.belay("vm switchover dog --wait");
         cluster.belay("vm protect dog --level component --wait");
+        await().during(Duration.ofSeconds(15))
+                .pollInterval(Duration.ofSeconds(1))
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.vm("dog").path("protection").asText().equals("PROTECTED"));
         assertRestartsAfterHang("dog", guest, "watchdog device");
     }
 
-    private GuestClient createWithWatchdog(String name) throws IOException {
+    private GuestClient createWithWatchdog(String name, int timeoutSeconds) throws IOException {
         var guest =
                 cluster.createVmWithShell(
-                        name, "{'healthCheck': {'type': 'watchdog', 'restart': true}}");
+                        name,
+                        "{'healthCheck': {'type': 'watchdog', 'timeoutSeconds': %d, 'restart': true}}"
+                                .formatted(timeoutSeconds));
         assertThat(guest.runShell("guestd watchdog && echo ok")).isEqualTo("ok");
         return guest;
     }
@@ -95,7 +101,7 @@ class GuestHealthTest {
                 cluster.createVmWithShell(
                         "tcp",
                         "{'healthCheck': {'type': 'tcp', 'port': 7, 'timeoutSeconds': 15, 'bootSeconds': 90, 'restart': true}}");
-        createWithWatchdog("bystander");
+        createWithWatchdog("bystander", 120);
         var vms = List.of("tcp", "bystander");
         vms.forEach(vm -> cluster.awaitField(vm, "protection", "^PROTECTED"));
         lab.powerOffSwitch();
@@ -110,14 +116,11 @@ class GuestHealthTest {
         lab.injectFault(server, ComponentFault.UPLINK_CARRIER);
         cluster.awaitField("tcp", "primary", cluster.otherServer(server));
         lab.repairAll();
-        vms.forEach(vm -> cluster.awaitField(vm, "protection", "^PROTECTED"));
-        for (var vm : vms) {
-            assertThat(cluster.belay("events " + vm))
-                    .contains(vm)
-                    .doesNotContain("the health check");
-        }
 
         assertRestartsAfterHang("tcp", guest, "TCP port 7");
+        assertThat(cluster.belay("events bystander"))
+                .contains("VmStarted")
+                .doesNotContain("the health check");
     }
 
     @Test

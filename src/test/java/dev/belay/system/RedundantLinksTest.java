@@ -88,8 +88,10 @@ class RedundantLinksTest {
 
     private static void assertUnnoticed(Await.Step disruption) throws IOException {
         // Leadership returns to the witness by itself, which also starts a new term.
-await().atMost(TIMEOUT).ignoreExceptions().until(() -> cluster.raftLeader().equals("witness"));
-var before = roles();
+        await().atMost(TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.raftLeader().equals("witness"));
+        var before = roles();
         try (var writer = new ContinuousClient(mirrored.guest().address(), 8)) {
             disruption.run();
             writer.awaitMoreReplies(20);

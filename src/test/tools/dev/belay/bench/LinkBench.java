@@ -77,10 +77,12 @@ final class LinkBench implements Callable<Integer> {
                             TestVm.of(VMS.getLast())
                                     .withDisk(TestVm.Disk.MIRRORED)
                                     .withLevel("SYSTEM"));
-            lab.awaitLockstep(twin.name(), TIMEOUT); awaitSettledLeader(lab);
+            lab.awaitLockstep(twin.name(), TIMEOUT);
+            awaitSettledLeader(lab);
             try (var _ = new DiskWriteClient(mirrored.address());
                     var _ = new DiskWriteClient(twin.address());
-                    var toServer = new TcpGapMeter(lab, "alpha", "bravo"); var toWitness = new TcpGapMeter(lab, "alpha", "witness")) {
+                    var toServer = new TcpGapMeter(lab, "alpha", "bravo");
+                    var toWitness = new TcpGapMeter(lab, "alpha", "witness")) {
                 var metrics = measure(lab, toServer, toWitness);
                 System.out.println(
                         json ? MetricFormatter.json(metrics) : MetricFormatter.table(metrics));
@@ -89,7 +91,8 @@ final class LinkBench implements Callable<Integer> {
         return 0;
     }
 
-    private List<Metric> measure(Lab lab, TcpGapMeter toServer, TcpGapMeter toWitness) throws InterruptedException {
+    private List<Metric> measure(Lab lab, TcpGapMeter toServer, TcpGapMeter toWitness)
+            throws InterruptedException {
         var baseline = new ArrayList<Double>();
         var gaps = new ArrayList<Double>();
         var cpuBefore = proberCpuTime(lab);
@@ -98,7 +101,8 @@ final class LinkBench implements Callable<Integer> {
         double disruptions = 0;
         for (int run = 0; run < runs; run++) {
             var cut = CUTS.get(run % CUTS.size());
-            var node = lab.nodes().get(run % lab.nodes().size()); var meter = node.equals("witness") ? toWitness : toServer;
+            var node = lab.nodes().get(run % lab.nodes().size());
+            var meter = node.equals("witness") ? toWitness : toServer;
             int link = lab.linkInUse("alpha", node.equals("witness") ? node : "bravo");
             var _ = meter.takeLongestMillis();
             lab.cutLink(node, link, cut.fault(), cut.direction());
@@ -120,7 +124,8 @@ final class LinkBench implements Callable<Integer> {
                                     newRoles.equals(roles) ? "" : "; DISRUPTED: " + newRoles));
             if (!newRoles.equals(roles)) {
                 disruptions++;
-                lab.awaitLockstep(VMS.getLast(), TIMEOUT); awaitSettledLeader(lab);
+                lab.awaitLockstep(VMS.getLast(), TIMEOUT);
+                awaitSettledLeader(lab);
                 roles = roles(lab);
             }
             awaitBothLinks(lab);
@@ -184,6 +189,16 @@ final class LinkBench implements Callable<Integer> {
                 .orElseThrow();
     }
 
-/** Leadership moves to the witness by itself, which must not count as an election. */
-private static void awaitSettledLeader(Lab lab) { Await.until(TIMEOUT, 250, () -> lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText().equals("witness")); }
+    /** Leadership moves to the witness by itself, which must not count as an election. */
+    private static void awaitSettledLeader(Lab lab) {
+        Await.until(
+                TIMEOUT,
+                250,
+                () ->
+                        lab.get("/api/v1/health/ready")
+                                .orElseThrow()
+                                .path("journalLeader")
+                                .asText()
+                                .equals("witness"));
+    }
 }

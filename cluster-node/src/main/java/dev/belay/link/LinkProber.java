@@ -1,6 +1,5 @@
 package dev.belay.link;
 
-import java.util.Comparator;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.stream.Collectors.toMap;
 
@@ -19,6 +18,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -33,7 +33,8 @@ import java.util.stream.Stream;
 record LinkProber(Path program, Path runDir, int port) {
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
     private static final int STATUS_TIMEOUT_MILLIS = 1000;
-    private static final int QUICK_TIMEOUT_MILLIS = 60; private static final int MAX_STATUS_BYTES = 32 * 1024;
+    private static final int QUICK_TIMEOUT_MILLIS = 60;
+    private static final int MAX_STATUS_BYTES = 32 * 1024;
     private static final Pattern STATUS_LINE =
             Pattern.compile(
                     "(?m)^(\\S+) (\\S+) ([01]) ([01]) (\\d{1,18}) (\\d{1,3}) (\\d{1,9}) (\\d{1,9}) (\\d{1,18})$");
@@ -132,12 +133,25 @@ record LinkProber(Path program, Path runDir, int port) {
     }
 
     /** Returns empty if the prober does not answer. */
-    Optional<String> queryStatus() { return queryStatus(STATUS_TIMEOUT_MILLIS); }
+    Optional<String> queryStatus() {
+        return queryStatus(STATUS_TIMEOUT_MILLIS);
+    }
 
-/** Returns the time since a link in use last did worse than another, or empty if the prober does not answer at once. */
-Optional<Duration> timeSinceDisturbance() { return queryStatus(QUICK_TIMEOUT_MILLIS).flatMap(status -> STATUS_LINE.matcher(status).results().map(line -> Duration.ofMillis(Long.parseLong(line.group(9)))).min(Comparator.naturalOrder())); }
+    /**
+     * Returns the time since a link in use last did worse than another, or empty if the prober does
+     * not answer at once.
+     */
+    Optional<Duration> timeSinceDisturbance() {
+        return queryStatus(QUICK_TIMEOUT_MILLIS)
+                .flatMap(status ->
+                        STATUS_LINE
+                                .matcher(status)
+                                .results()
+                                .map(line -> Duration.ofMillis(Long.parseLong(line.group(9))))
+                                .min(Comparator.naturalOrder()));
+    }
 
-private Optional<String> queryStatus(int timeoutMillis) {
+    private Optional<String> queryStatus(int timeoutMillis) {
         try (var socket = new DatagramSocket()) {
             socket.setSoTimeout(timeoutMillis);
             socket.connect(new InetSocketAddress("127.0.0.1", port));

@@ -1,6 +1,5 @@
 package dev.belay.link;
 
-import dev.belay.os.Await;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.link.ClusterLinks;
@@ -9,6 +8,7 @@ import dev.belay.decision.link.LinkReport.LinkPath;
 import dev.belay.decision.link.LinkReport.NicAddress;
 import dev.belay.decision.link.Subnet;
 import dev.belay.model.ServerName;
+import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.tunnel.ReversePathFilter;
@@ -42,7 +42,8 @@ public final class LocalLinks {
     private final NodeDirectory nodes;
     private final Path savedFile;
     private final LinkRouting routing;
-    private final LinkProber prober; private final ElectionDelay electionDelay = new ElectionDelay();
+    private final LinkProber prober;
+    private final ElectionDelay electionDelay = new ElectionDelay();
 
     /** A host name that stops resolving keeps its last address. */
     private final Map<ServerName, String> nodeAddresses = new ConcurrentHashMap<>();
@@ -249,6 +250,13 @@ public final class LocalLinks {
                 problem);
     }
 
-/** Blocks briefly if a link has just failed; see {@link ElectionDelay}. */
-public void awaitSwitch() { if (!plan.equals(LinkPlan.NONE)) { prober.timeSinceDisturbance().map(electionDelay::remaining).filter(Duration::isPositive).ifPresent(delay -> Await.sleepMillis(delay.toMillis())); } }
+    /** Blocks briefly if a link has just failed; see {@link ElectionDelay}. */
+    public void awaitSwitch() {
+        if (!plan.equals(LinkPlan.NONE)) {
+            prober.timeSinceDisturbance()
+                    .map(electionDelay::remaining)
+                    .filter(Duration::isPositive)
+                    .ifPresent(delay -> Await.sleepMillis(delay.toMillis()));
+        }
+    }
 }

@@ -203,7 +203,9 @@ final class GracefulShutdown {
     }
 
     private void shutDownServer() {
-        LOG.warn("system is shutting down; evacuating VMs");
+        LOG.warn(
+                "system is shutting down{}",
+                isClusterShuttingDown(model) ? "" : "; evacuating VMs");
         var start = TimeMark.now();
         Thread.ofVirtual().name("release-disk-jobs").start(this::reportDiskJobsAsFinished);
         voterShutdownDelay.announceShutdown();

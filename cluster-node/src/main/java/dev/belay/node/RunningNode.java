@@ -161,7 +161,10 @@ public final class RunningNode {
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
         var journal =
-                startJournal(settings, links, () -> serverServices.ifPresent(RunningNode::invalidateDisks));
+                startJournal(
+                        settings,
+                        links,
+                        () -> serverServices.ifPresent(RunningNode::invalidateDisks));
         // Install this handler after the journal has started. Otherwise Ratis would replace it with
         // a handler that ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
@@ -242,10 +245,12 @@ public final class RunningNode {
         services.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
     }
 
-    private static RaftJournal startJournal(NodeSettings settings, LocalLinks links, Runnable onRollback) {
+    private static RaftJournal startJournal(
+            NodeSettings settings, LocalLinks links, Runnable onRollback) {
         var journalSettings =
                 journalSettings(settings)
-                        .withBeforePreVote(links::awaitSwitch).withElectionTimeouts(
+                        .withBeforePreVote(links::awaitSwitch)
+                        .withElectionTimeouts(
                                 settings.duration("journal.election-timeout-min"),
                                 settings.duration("journal.election-timeout-max"));
         try {

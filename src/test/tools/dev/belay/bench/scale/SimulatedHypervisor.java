@@ -1,6 +1,5 @@
 package dev.belay.bench.scale;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
@@ -44,6 +43,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -323,7 +323,8 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
         return false;
     }
 
-@Override public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) {
-// A simulated VM has no guest.
-}
+    @Override
+    public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) {
+        // A simulated VM has no guest.
+    }
 }

@@ -9,6 +9,7 @@ import dev.belay.qemu.guest.GuestProbes;
 import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -22,7 +23,10 @@ public final class GuestHealthMonitor {
 
     /** QEMU disables the device when it expires. */
     private static final String EXCUSED_EXPIRY =
-            "it expired during a pause, migration, backup or fault of the server, so the VM is not restarted. It stays off until the guest reboots";
+            "the watchdog device expired around a pause, migration, backup or fault of the server, so the VM is not restarted. Check the guest; the device stays off until it reboots";
+
+    /** Guests are paused while the node process hangs. */
+    private static final Duration MAX_PROBE_GAP = Duration.ofSeconds(10);
 
     private static final Set<String> RUNNING_STATES = Set.of("running", "colo");
 
@@ -34,7 +38,13 @@ public final class GuestHealthMonitor {
 
     private Optional<String> target = Optional.empty();
     private TimeMark lastProbe = TimeMark.now();
-    private boolean wasExcused;
+
+    /**
+     * A guest's timers can stall for a while after a pause. What happened before this monitor
+     * existed is unknown.
+     */
+    private Optional<TimeMark> lastExcuse = Optional.of(TimeMark.now());
+
     private boolean hasNewExpiry;
     private boolean hasNewReset;
     private Optional<String> expiry = Optional.empty();
@@ -44,6 +54,7 @@ public final class GuestHealthMonitor {
     }
 
     public synchronized void onColdStart() {
+        lastExcuse = Optional.empty();
         onBoot();
         target = replica.spec().healthCheck().map(HealthCheck::target);
         lastProbe = TimeMark.now();
@@ -92,6 +103,7 @@ public final class GuestHealthMonitor {
             target = newTarget;
             health = GuestHealth.UNPROVEN;
             lastProbe = TimeMark.now();
+            lastExcuse = Optional.of(lastProbe);
         }
     }
 
@@ -146,13 +158,22 @@ public final class GuestHealthMonitor {
 
     /** The verdict is kept in a file, because QEMU reports an expiry only once. */
     private synchronized void updateExpiry(HealthCheck check, boolean isExcused) {
+        if (isExcused || lastProbe.isOlderThan(MAX_PROBE_GAP)) {
+            lastExcuse = Optional.of(TimeMark.now());
+        }
+        lastProbe = TimeMark.now();
+        boolean wasExcused =
+                lastExcuse
+                        .filter(time ->
+                                !time.isOlderThan(Duration.ofSeconds(check.timeoutSeconds())))
+                        .isPresent();
         var file = replica.files().healthVerdict();
         try {
             if (hasNewExpiry) {
                 expiry =
                         Optional.of(
-                                isExcused || wasExcused
-                                        ? check.describeDoubt(EXCUSED_EXPIRY)
+                                wasExcused
+                                        ? EXCUSED_EXPIRY
                                         : check.describeHang(
                                                 "the guest stopped resetting its timer"));
                 Files.writeString(file, expiry.get());
@@ -166,6 +187,5 @@ public final class GuestHealthMonitor {
             log.warn("{}: cannot update {}", replica.replicaId(), file, e);
         }
         hasNewExpiry = false;
-        wasExcused = isExcused;
     }
 }

@@ -130,7 +130,8 @@ class PausedLeaderTest {
                 settings.attemptTimeout(),
                 settings.requestTimeout(),
                 settings.snapshotThreshold(),
-                settings.recoveryId(), () -> {});
+                settings.recoveryId(),
+                () -> {});
     }
 
     private TestVoters createVoters(List<Integer> ports, boolean joinExistingGroup) {

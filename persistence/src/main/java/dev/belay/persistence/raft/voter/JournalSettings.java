@@ -31,7 +31,8 @@ public record JournalSettings(
         Duration attemptTimeout,
         Duration requestTimeout,
         long snapshotThreshold,
-        Optional<UUID> recoveryId, Runnable beforePreVote) {
+        Optional<UUID> recoveryId,
+        Runnable beforePreVote) {
 
     /** Specifies how a voter without a log joins the Raft group. */
     public enum BootstrapMode {
@@ -71,7 +72,8 @@ public record JournalSettings(
                 Duration.ofSeconds(1),
                 Duration.ofSeconds(5),
                 20_000,
-                Optional.empty(), () -> {});
+                Optional.empty(),
+                () -> {});
     }
 
     public JournalSettings withElectionTimeouts(Duration min, Duration max) {
@@ -88,9 +90,11 @@ public record JournalSettings(
                 .build();
     }
 
-    public JournalSettings withBeforePreVote(Runnable action) { return JournalSettingsBuilder.builder(this).beforePreVote(action).build(); }
+    public JournalSettings withBeforePreVote(Runnable action) {
+        return JournalSettingsBuilder.builder(this).beforePreVote(action).build();
+    }
 
-public JournalSettings withSnapshotThreshold(long entries) {
+    public JournalSettings withSnapshotThreshold(long entries) {
         return JournalSettingsBuilder.builder(this).snapshotThreshold(entries).build();
     }
 

@@ -77,11 +77,14 @@ final class VoterRpc implements RpcType {
 
     private final class Factory implements ServerFactory {
         private final GrpcFactory grpc;
-        private final RaftGroup group; private final Runnable beforePreVote;
+        private final RaftGroup group;
+        private final Runnable beforePreVote;
         private final VotingPermit permit;
         private volatile @Nullable GrpcServicesImpl services;
 
-        private Factory(GrpcFactory grpc, VotingPermit permit, JournalSettings settings) { this.group = RatisConfig.group(settings); this.beforePreVote = settings.beforePreVote();
+        private Factory(GrpcFactory grpc, VotingPermit permit, JournalSettings settings) {
+            this.group = RatisConfig.group(settings);
+            this.beforePreVote = settings.beforePreVote();
             this.grpc = grpc;
             this.permit = permit;
         }
@@ -109,7 +112,12 @@ final class VoterRpc implements RpcType {
             return proxy(
                     RaftServerRpc.class,
                     (_, method, arguments) -> {
-                        if (arguments != null && arguments[0] instanceof RequestVoteRequestProto vote && vote.getPreVote()) { beforePreVote.run(); } if (method.getName().equals("requestVote") && !permit.isGranted()) {
+                        if (arguments != null
+                                && arguments[0] instanceof RequestVoteRequestProto vote
+                                && vote.getPreVote()) {
+                            beforePreVote.run();
+                        }
+                        if (method.getName().equals("requestVote") && !permit.isGranted()) {
                             throw new IOException(INACTIVE_MESSAGE);
                         }
                         if (method.getName().equals("addRaftPeers")) {
