@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import java.util.regex.Pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -70,17 +71,10 @@ class ClusterShutdownTest {
         lab.awaitReady(ClusterDriver.TIMEOUT);
     }
 
-    private static List<String> startsAndStops() {
-        return lab.get("/api/v1/events?limit=1000")
-                .orElseThrow()
-                .path("events")
-                .valueStream()
-                .map(entry -> entry.at("/event/type").asText() + " " + entry.path("name").asText())
-                .filter(text -> text.matches("(StopBegan|VmStopped|VmStarted) (db|web)"))
-                .toList();
-    }
+    private static List<String> startsAndStops() throws IOException {
+return Pattern.compile("vm (db|web) +(StopBegan|VmStopped|VmStarted) ").matcher(cluster.belay("events")).results().map(event -> event.group(2) + " " + event.group(1)).toList(); }
 
-    private static FileTime markerTime(String node, String marker) throws IOException {
+private static FileTime markerTime(String node, String marker) throws IOException {
         return Files.getLastModifiedTime(lab.directory().resolve(node).resolve(marker));
     }
 
