@@ -53,7 +53,8 @@ struct path *choose_path(struct peer *peer) {
   // A reinstalled peer knows only the main link.
   if (freshest->silent_ticks >= FALLBACK_TICKS) return peer->main;
   if (!freshest->has_advanced) return active;
-  if (active == NULL) return freshest;
+  // At first, the paths begin to answer in any order.
+  if (active == NULL) return freshest->clean_ticks > MAX_LAG_ROUNDS || losses(freshest) > 0 ? freshest : NULL;
 
   // After a stall, one path is far ahead until the next probe arrives on the others.
   uint64_t lag = freshest->acknowledged_round - active->acknowledged_round;

@@ -1,6 +1,5 @@
 package dev.belay.system;
 
-import java.util.regex.Pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -11,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -72,9 +72,14 @@ class ClusterShutdownTest {
     }
 
     private static List<String> startsAndStops() throws IOException {
-return Pattern.compile("vm (db|web) +(StopBegan|VmStopped|VmStarted) ").matcher(cluster.belay("events")).results().map(event -> event.group(2) + " " + event.group(1)).toList(); }
+        return Pattern.compile("vm (db|web) +(StopBegan|VmStopped|VmStarted) ")
+                .matcher(cluster.belay("events"))
+                .results()
+                .map(event -> event.group(2) + " " + event.group(1))
+                .toList();
+    }
 
-private static FileTime markerTime(String node, String marker) throws IOException {
+    private static FileTime markerTime(String node, String marker) throws IOException {
         return Files.getLastModifiedTime(lab.directory().resolve(node).resolve(marker));
     }
 

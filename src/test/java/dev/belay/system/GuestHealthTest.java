@@ -56,7 +56,8 @@ class GuestHealthTest {
         assertThat(cluster.lastFailoverReport(name).path("cause").asText())
                 .contains("health check (" + target + ") failed");
         assertThat(guest.diskLineCount()).isEqualTo(1);
-        assertThat(cluster.overview()).contains(name + " was restarted because it hung");
+        assertThat(cluster.overview())
+                .contains(name + " was restarted after a failed health check");
         cluster.awaitField(name, "protection", "^PROTECTED");
     }
 

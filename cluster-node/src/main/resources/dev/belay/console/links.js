@@ -20,19 +20,20 @@ const warnings = (/** @type {Links} */ view) => view.warnings.map((text) => html
 
 /** @type {(view: Links, isAdmin: boolean) => unknown} */
 const list = (view, isAdmin) => items(view.links.length ? [
-  item('main', `The network of the nodes' addresses. ${describeState(view.paths, 'main')}`),
+  item('main', html`The network of the nodes' addresses. ${describeState(view.paths, 'main')}`),
   ...view.links.map(({ subnet, preferred, addresses }) => item(subnet,
-    `${preferred ? 'Preferred' : 'Standby'} link of ${addresses.map(({ node }) => node).join(', ')}. ${describeState(view.paths, subnet)}`,
+    html`${preferred ? 'Preferred' : 'Standby'} link of ${addresses.map(({ node }) => node).join(', ')}. ${describeState(view.paths, subnet)}`,
     isAdmin ? remove(subnet) : nothing)),
 ] : [], 'The cluster has only its main link, so one cable or switch can separate the nodes.');
 
-/** @type {(allPaths: LinkPath[], link: string) => string} */
+/** @type {(allPaths: LinkPath[], link: string) => unknown} */
 function describeState(allPaths, link) {
   const paths = allPaths.filter((path) => path.link === link && path.state !== 'UNKNOWN');
   if (!paths.length) return 'Not probed yet.';
   const faults = paths.filter(({ state }) => state !== 'UP')
     .map(({ from, to, state }) => `✕ ${state === 'DOWN' ? 'Down' : 'Losing packets'} between ${[from, to].sort().join(' and ')}.`);
-  return `${paths.some(({ inUse }) => inUse) ? 'In use.' : 'Not in use.'} ${[...new Set(faults)].join(' ') || '✓ Up.'}`;
+  if (faults.length) return html`<span class="bad"><b class="sign">${[...new Set(faults)].join(' ')}</b></span>`;
+  return `✓ Up, and ${paths.some(({ inUse }) => inUse) ? 'in use' : 'not in use'}.`;
 }
 
 const add = () => button('Add link', {

@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
@@ -105,7 +106,7 @@ public record LinkSurvey(
         return Optional.empty();
     }
 
-    public List<String> warningsFor(Link link, boolean isEncrypted) {
+    public List<String> warningsFor(Link link, boolean isEncrypted, Set<String> guestBridges) {
         var warnings = new ArrayList<String>();
         var missing =
                 nodes.stream()
@@ -139,8 +140,16 @@ public record LinkSurvey(
                     "The nodes have different MTUs on this link, so it will count as down. Set the same MTU on all.");
         }
         if (!isEncrypted) {
+            boolean hasGuests =
+                    reports.stream()
+                            .flatMap(report -> report.nicIn(link.network()).stream())
+                            .anyMatch(nic -> guestBridges.contains(nic.device()));
             warnings.add(
-                    "Disks and memory cross this link unencrypted. Keep it private, or run: belay cluster encrypt");
+                    "Disks and memory cross this link unencrypted%s: belay cluster encrypt"
+                            .formatted(
+                                    hasGuests
+                                            ? ", and VMs and their clients are on the same network. Run"
+                                            : ". Keep it private, or run"));
         }
         return warnings;
     }

@@ -85,11 +85,14 @@ public record GuestHealth(Phase phase, Duration failingFor, Optional<String> pro
             case BOOTING ->
                     check.describeFailedBoot(
                             reason
-                                    + ". Look at the screen, and correct the check if the guest is up");
+                                    + ". Look at the screen, and correct the check with belay vm change if the guest is up");
             case UNPROVEN ->
                     check.describeDoubt(
                             reason
-                                    + ". If the guest is up, correct the check. Belay will not restart the VM before the check has passed once");
+                                    + ". If the guest is up, correct the check with belay vm change"
+                                    + (check.restart()
+                                            ? ". Restarts begin once the check has passed or the guest has rebooted"
+                                            : ""));
         };
     }
 }

@@ -51,7 +51,7 @@ final class LinkCommand {
                                             + prefer
                                             + "&subnet="
                                             + ApiPaths.encode(subnet)));
-            session.report("Added the link. Probing it …");
+            session.report("Saved the link. Probing it …");
             var name = Subnet.parse(subnet).map(Subnet::toString).orElse(subnet);
             var deadline = TimeMark.after(PROBE_TIMEOUT);
             var response = session.client().get(PATH);

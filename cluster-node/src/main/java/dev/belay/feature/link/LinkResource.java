@@ -1,5 +1,7 @@
 package dev.belay.feature.link;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.link.LinkReport;
@@ -12,8 +14,10 @@ import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import dev.belay.model.spec.NicSpec;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -58,7 +62,15 @@ record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Res
                 toView(
                         survey,
                         links,
-                        survey.warningsFor(link, api.state(Singletons.ENCRYPTION).enabled())));
+                        survey.warningsFor(
+                                link, api.state(Singletons.ENCRYPTION).enabled(), guestBridges())));
+    }
+
+    private Set<String> guestBridges() {
+        return api.reader().vms().stream()
+                .flatMap(vm -> vm.spec().nics().stream())
+                .map(NicSpec::bridge)
+                .collect(toSet());
     }
 
     private HttpResponse remove(HttpRequest request) {

@@ -41,12 +41,12 @@ public final class ShutdownFeature {
         return shutdown.keepsVmsStopped()
                 ? List.of(
                         Concern.notice(
-                                "shutdown/cluster",
+                                "power/cluster",
                                 Concern.Kind.SERVER,
                                 shutdown.hasAnyNodeReturned()
                                         ? "The cluster is waiting for its nodes after a shutdown"
                                         : "The cluster is shutting down",
-                                "%s will start again when the nodes have rebooted."
+                                "Nodes that are reported as down meanwhile need no repair. %s will start again when they have rebooted."
                                         .formatted(Phrases.count(shutdown.vms().size(), "VM")),
                                 "To start them now: belay cluster shutdown --cancel"))
                 : List.of();

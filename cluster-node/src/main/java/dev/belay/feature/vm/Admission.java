@@ -160,7 +160,7 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
                     "The failover capacity policy refuses this request. "
                             + describe(shortfall.get(), caller)
                             + VmResource.NOTHING_CHANGED,
-                    "Stop or shrink a VM, or add memory. An admin can add --override-capacity, or overrideCapacity=true in the API.");
+                    "Stop or shrink a VM, or add memory. An admin can use --override-capacity on the command line, or overrideCapacity=true in the API.");
         }
     }
 

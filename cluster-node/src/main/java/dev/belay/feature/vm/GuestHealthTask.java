@@ -62,8 +62,8 @@ public final class GuestHealthTask {
                         Concern.notice(
                                 "restarted/" + state.name(),
                                 Concern.Kind.VM,
-                                state.name() + " was restarted because it hung",
-                                "Cause: " + restart.cause() + ".",
+                                state.name() + " was restarted after a failed health check",
+                                "Belay powered it off because " + restart.cause() + ".",
                                 "Check the guest's logs, and: belay vm failovers " + state.name()));
     }
 }

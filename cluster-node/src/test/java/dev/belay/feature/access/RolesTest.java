@@ -410,4 +410,11 @@ class RolesTest {
         assertThat(bodyJson(response).path("accounts").asBoolean()).isTrue();
         assertThat(send(listRequest, "viewer", "127.0.0.1").status().intValue()).isEqualTo(200);
     }
+
+    @Test
+    void onlyAdminsOverrideTheCapacityPolicy() throws Exception {
+        var path = "/vms/missing/start?overrideCapacity=true";
+        assertThat(responseStatus("POST", path, "operator")).isEqualTo(403);
+        assertThat(responseStatus("POST", path, "admin")).isEqualTo(404);
+    }
 }
