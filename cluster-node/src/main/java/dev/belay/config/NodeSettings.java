@@ -350,4 +350,10 @@ public final class NodeSettings {
                 .withFallback(ConfigFactory.defaultReference())
                 .resolve();
     }
+
+    /** The prober is installed beside the watchdog. */
+    public Path linkProberProgram() {
+        return QemuSettings.findProgram(stringValue("qemu.leash"), "belay-leash")
+                .resolveSibling("belay-links");
+    }
 }

@@ -1,9 +1,9 @@
 package dev.belay.doctor;
 
+import dev.belay.os.ProcessId;
 import dev.belay.qemu.Confinement;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.LibvirtGuest;
-import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.watchdog.WatchdogStatus;

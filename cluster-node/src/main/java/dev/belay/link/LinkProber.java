@@ -7,13 +7,14 @@ import dev.belay.decision.link.LinkReport;
 import dev.belay.decision.link.LinkReport.LinkPath;
 import dev.belay.model.ServerName;
 import dev.belay.os.Await;
+import dev.belay.os.ProcessId;
 import dev.belay.os.Tool;
-import dev.belay.qemu.runtime.ProcessId;
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -154,7 +155,7 @@ record LinkProber(Path program, Path runDir, int port) {
     private Optional<String> queryStatus(int timeoutMillis) {
         try (var socket = new DatagramSocket()) {
             socket.setSoTimeout(timeoutMillis);
-            socket.connect(new InetSocketAddress("127.0.0.1", port));
+            socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
             socket.send(new DatagramPacket(new byte[1], 1));
             var reply = new DatagramPacket(new byte[MAX_STATUS_BYTES], MAX_STATUS_BYTES);
             socket.receive(reply);

@@ -10,7 +10,6 @@ import dev.belay.decision.link.Subnet;
 import dev.belay.model.ServerName;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
-import dev.belay.qemu.host.QemuSettings;
 import dev.belay.tunnel.ReversePathFilter;
 import dev.belay.tunnel.SystemTools;
 import java.io.IOException;
@@ -64,12 +63,7 @@ public final class LocalLinks {
         nodes = settings.nodeDirectory();
         savedFile = settings.dataDir().resolve("links");
         routing = new LinkRouting(tools, port, settings.intValue("tunnel.port"));
-        prober =
-                new LinkProber(
-                        QemuSettings.findProgram(settings.stringValue("qemu.leash"), "belay-leash")
-                                .resolveSibling("belay-links"),
-                        settings.runDir(),
-                        port);
+        prober = new LinkProber(settings.linkProberProgram(), settings.runDir(), port);
     }
 
     /** Applies the saved links. A failure does not keep the node from starting. */

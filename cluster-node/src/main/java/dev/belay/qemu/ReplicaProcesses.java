@@ -1,6 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.os.Await;
+import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -8,7 +9,6 @@ import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.qemu.watchdog.WatchdogStatus;

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 
 /** The part of the demo that pulls a cluster cable under a lockstep VM. */
 record CableDemo(Lab lab, Consumer<String> output) {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long POLL_MILLIS = 250;
 
     void run(Lab.Guest guest) {

@@ -1,8 +1,8 @@
 package dev.belay.qemu.lockstep;
 
 import dev.belay.os.Await;
+import dev.belay.os.ProcessId;
 import dev.belay.os.Threads;
-import dev.belay.qemu.runtime.ProcessId;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;

@@ -3,6 +3,7 @@ package dev.belay.qemu.lockstep;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.belay.os.Await;
+import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.qemu.qmp.LineRequest;
@@ -11,7 +12,6 @@ import dev.belay.qemu.relay.RelayFiles;
 import dev.belay.qemu.relay.RelayOptions;
 import dev.belay.qemu.relay.RelayStatus;
 import dev.belay.qemu.replica.GuestPriority;
-import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.replica.HypervisorException;
 import java.io.File;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.ProcessId;
 import dev.belay.qemu.host.Autogroup;
 import dev.belay.qemu.runtime.Manifest;
-import dev.belay.qemu.runtime.ProcessId;
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;

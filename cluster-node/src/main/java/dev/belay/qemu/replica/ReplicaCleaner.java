@@ -3,6 +3,7 @@ package dev.belay.qemu.replica;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.belay.os.Await;
+import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.libvirt.StartDefinition;
@@ -11,7 +12,6 @@ import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.relay.Relay;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
-import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -3,6 +3,7 @@ package dev.belay.qemu.runtime;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.ProcessId;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;

@@ -1,6 +1,7 @@
 package dev.belay.qemu.runtime;
 
 import dev.belay.os.DurableFile;
+import dev.belay.os.ProcessId;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

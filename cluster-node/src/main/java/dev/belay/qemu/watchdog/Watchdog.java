@@ -1,12 +1,12 @@
 package dev.belay.qemu.watchdog;
 
 import dev.belay.os.BootClock;
+import dev.belay.os.ProcessId;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.LineRequest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
-import dev.belay.qemu.runtime.ProcessId;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;

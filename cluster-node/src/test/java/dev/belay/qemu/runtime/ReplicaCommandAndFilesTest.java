@@ -15,6 +15,7 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.KernelBoot;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.ProcessId;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.QemuInstallation;
 import dev.belay.qemu.SpecCheck;

@@ -1,4 +1,4 @@
-package dev.belay.qemu.runtime;
+package dev.belay.os;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
