@@ -181,6 +181,24 @@ class PackageTest {
     }
 
     @Test
+    void removalEndsTheLinkProberAndDeletesItsRoutes() throws IOException {
+        installAndRunInCleanRoot(
+                """
+                /usr/lib/belay/newest/belay-links 7361 127.0.0.1 127.0.0.2=127.0.0.2 &
+                prober=$!
+                until ss -Hlun | grep -q :7361; do kill -0 $prober; done
+                ip rule add pref 7355 lookup 7355
+                ip route add 192.0.2.2 dev lo table 7355
+                ip route add local 192.0.2.1/32 dev lo table local metric 7355 protocol kernel
+                dpkg --remove belay
+                code=0
+                wait $prober || code=$?
+                [ $code = 143 ]
+                if { ip rule; ip route show table all; } | grep 7355; then exit 1; fi
+                """);
+    }
+
+    @Test
     void sbomListsBundledComponents() throws IOException {
         installAndRunInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
 

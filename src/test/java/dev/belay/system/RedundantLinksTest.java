@@ -8,6 +8,7 @@ import dev.belay.lab.Lab.Direction;
 import dev.belay.lab.LinkFault;
 import dev.belay.os.Await;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -195,6 +196,20 @@ class RedundantLinksTest {
     }
 
     @Test
+    void damagedLinksFileKeepsTheRoutesInUse() throws IOException {
+        lab.cutLink("witness", 1, LinkFault.SILENT, Direction.BOTH);
+        awaitConcern("The main cluster link is down");
+        var file = lab.dataDirectory("witness").resolve("links");
+        var content = Files.readString(file);
+        var prober = proberOn("witness");
+        Files.writeString(file, "damaged");
+        lab.crashNodeProcess("witness");
+        await().atMost(TIMEOUT).until(() -> Files.readString(file).equals(content));
+        lab.awaitReady(TIMEOUT);
+        assertThat(proberOn("witness")).isPresent().isEqualTo(prober);
+    }
+
+    @Test
     void killedProberIsReplacedAndTheLastWorkingLinkStays() throws IOException {
         assertUnnoticed(() -> {
             lab.cutLink("alpha", 1, LinkFault.SILENT, Direction.BOTH);
@@ -222,6 +237,14 @@ class RedundantLinksTest {
                 "alpha",
                 "sysctl -q net.ipv4.conf.all.rp_filter=1; ip link add cable mtu 9000 up type veth peer cable mtu 9000 netns %s; ip address add 10.93.0.1/30 dev cable"
                         .formatted(lab.namespace("bravo")));
+        try {
+            addAndRemoveCable();
+        } finally {
+            runOn("alpha", "sysctl -q net.ipv4.conf.all.rp_filter=0; ip link delete cable");
+        }
+    }
+
+    private static void addAndRemoveCable() throws IOException {
         runOn("bravo", "ip link set cable up; ip address add 10.93.0.2/30 dev cable");
         Callable<Boolean> usesCable =
                 () ->

@@ -191,7 +191,7 @@ final class LinkBench implements Callable<Integer> {
 
     /** Leadership moves to the witness by itself, which must not count as an election. */
     private static void awaitSettledLeader(Lab lab) {
-        Await.until(
+        if (!Await.until(
                 TIMEOUT,
                 250,
                 () ->
@@ -199,6 +199,8 @@ final class LinkBench implements Callable<Integer> {
                                 .orElseThrow()
                                 .path("journalLeader")
                                 .asText()
-                                .equals("witness"));
+                                .equals("witness"))) {
+            throw new IllegalStateException("the witness did not become the Raft leader");
+        }
     }
 }

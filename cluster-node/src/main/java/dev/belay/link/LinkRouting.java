@@ -1,5 +1,6 @@
 package dev.belay.link;
 
+import java.util.Optional;
 import dev.belay.tunnel.NftTables;
 import dev.belay.tunnel.SystemTools;
 import java.io.IOException;
@@ -53,22 +54,29 @@ record LinkRouting(SystemTools tools, int probePort, int tunnelPort) {
             throw new IOException(
                     "cannot add routing rules: " + output.lines().findFirst().orElse(""));
         }
-        rerouteUserspaceTunnel();
     }
 
     /**
      * wireguard-go replies through the NIC on which it last heard a peer, whatever the routes say.
      * Marking a packet makes the kernel route it again. Kernel WireGuard has no user ID, and needs
      * no mark.
+     *
+     * @return the problem, if the packets cannot be marked
      */
-    private void rerouteUserspaceTunnel() {
-        if (!hasNftTable()) {
-            var _ =
-                    tools.run(
-                            "table inet %1$s { chain out { type route hook output priority -150; udp sport %2$d udp dport %2$d meta skuid 0 meta mark set %3$d; }; }\n"
-                                    .formatted(NFT_TABLE, tunnelPort, TABLE),
-                            List.of("nft", "-f", "-"));
+    Optional<String> rerouteUserspaceTunnel() {
+        if (hasNftTable()) {
+            return Optional.empty();
         }
+        var result =
+                tools.run(
+                        "table inet %1$s { chain out { type route hook output priority -150; udp sport %2$d udp dport %2$d meta skuid 0 meta mark set %3$d; }; }\n"
+                                .formatted(NFT_TABLE, tunnelPort, TABLE),
+                        List.of("nft", "-f", "-"));
+        return result.ok()
+                ? Optional.empty()
+                : Optional.of(
+                        "Traffic that wireguard-go encrypts may stay on a failed link, because nft failed: %s."
+                                .formatted(result.output().lines().findFirst().orElse("")));
     }
 
     private static boolean hasNftTable() {

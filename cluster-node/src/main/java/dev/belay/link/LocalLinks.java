@@ -48,11 +48,16 @@ public final class LocalLinks {
     private final Map<ServerName, String> nodeAddresses = new ConcurrentHashMap<>();
 
     private ClusterLinks links = ClusterLinks.NONE;
-    private ClusterLinks savedLinks = ClusterLinks.NONE;
+
+    /** Empty if the file is damaged. */
+    private Optional<ClusterLinks> savedLinks = Optional.empty();
+
+    private boolean areLinksKnown = true;
     private TimeMark nextRefresh = TimeMark.now();
     private int unansweredQueries;
     private boolean isTornDown;
     private boolean hasApplied;
+    private Optional<String> routingProblem = Optional.empty();
     private volatile LinkPlan plan = LinkPlan.NONE;
     private volatile List<NicAddress> nics = List.of();
     private volatile List<LinkPath> paths = List.of();
@@ -69,11 +74,12 @@ public final class LocalLinks {
     /** Applies the saved links. A failure does not keep the node from starting. */
     public synchronized void start() {
         try {
-            savedLinks = SavedLinks.read(savedFile);
-            links = savedLinks;
+            links = SavedLinks.read(savedFile);
+            savedLinks = Optional.of(links);
         } catch (IOException e) {
+            areLinksKnown = false;
             LOG.error(
-                    "using only the main link until the cluster log is available: {}",
+                    "keeping the current routes until the cluster log is available: {}",
                     e.getMessage());
         }
         if (links.links().isEmpty()) {
@@ -89,6 +95,7 @@ public final class LocalLinks {
     }
 
     public synchronized void setLinks(ClusterLinks newLinks) {
+        areLinksKnown = true;
         if (!isTornDown && !newLinks.equals(links)) {
             links = newLinks;
             nextRefresh = TimeMark.now();
@@ -104,11 +111,16 @@ public final class LocalLinks {
 
     /** Repairs any deviation from the links, and reads their state. Call this every second. */
     public synchronized void reconcile() {
+        if (!areLinksKnown) {
+            return;
+        }
         try {
+            // Save first, or a restart could remove routes in use. A full disk must not keep the
+            // links from working.
             try {
-                apply(currentPlan());
-            } finally {
                 save();
+            } finally {
+                apply(currentPlan());
             }
             problem = readStatus();
         } catch (IOException e) {
@@ -121,9 +133,9 @@ public final class LocalLinks {
     }
 
     private void save() throws IOException {
-        if (!links.equals(savedLinks)) {
+        if (!savedLinks.equals(Optional.of(links))) {
             SavedLinks.write(savedFile, links);
-            savedLinks = links;
+            savedLinks = Optional.of(links);
         }
     }
 
@@ -159,6 +171,7 @@ public final class LocalLinks {
             nics = LocalNics.list();
             if (isNeeded) {
                 routing.install(newPlan);
+                routingProblem = routing.rerouteUserspaceTunnel();
                 ReversePathFilter.loosen(
                         nics.stream()
                                 .filter(nic ->
@@ -198,6 +211,7 @@ public final class LocalLinks {
                             LOG.info("traffic to {} uses the link {}", path.to(), path.link()));
             paths = newPaths;
             return LocalNics.findCrossedLink(nics, LinkProber.parseReceivingDevices(status.get()))
+                    .or(() -> routingProblem)
                     .orElse("");
         }
         if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) {

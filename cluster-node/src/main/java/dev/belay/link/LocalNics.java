@@ -55,7 +55,7 @@ final class LocalNics {
                     && expected.stream()
                             .noneMatch(device -> mayHaveIndex(device, probe.getValue()))) {
                 return Optional.of(
-                        "Probes from %s arrive on another NIC than %s, so one cable may carry two links. Put the links in separate VLANs, or set arp_ignore=1 and arp_announce=2 on all nodes."
+                        "Probes from %s do not arrive on %s, so one cable may carry two links. Put the links in separate VLANs, or set arp_ignore=1 and arp_announce=2 on all nodes."
                                 .formatted(probe.getKey(), expected.getFirst()));
             }
         }

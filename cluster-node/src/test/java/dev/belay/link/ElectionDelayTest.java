@@ -1,5 +1,6 @@
 package dev.belay.link;
 
+import dev.belay.os.TimeMark;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -12,6 +13,14 @@ class ElectionDelayTest {
     @Test
     void calmLinksDelayNothing() {
         assertThat(delay.remaining(Duration.ofSeconds(1)).isPositive()).isFalse();
+    }
+
+    @Test
+    void faultHoldsBackAnElectionUntilTcpHasRetransmitted() {
+        var start = TimeMark.now();
+        var remaining = delay.remaining(Duration.ofMillis(100));
+        assertThat(remaining.plus(start.elapsed())).isGreaterThanOrEqualTo(Duration.ofMillis(300));
+        assertThat(remaining).isLessThanOrEqualTo(Duration.ofMillis(300));
     }
 
     @Test

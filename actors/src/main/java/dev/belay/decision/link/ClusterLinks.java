@@ -60,7 +60,13 @@ public record ClusterLinks(List<Link> links) {
     /** Adds a link, or replaces the one with the same subnet. */
     public record AddLink(Link link) implements Input {}
 
-    public record RemoveLink(String subnet) implements Input {}
+    /**
+     * Removes a link.
+     *
+     * @param basis the links against which the removal was checked. If another was removed since,
+     *     this one may be needed.
+     */
+    public record RemoveLink(String subnet, ClusterLinks basis) implements Input {}
 
     /**
      * A node has a new address on a link. A lost address is not reported, because that is a fault.
@@ -95,10 +101,12 @@ public record ClusterLinks(List<Link> links) {
     public Decision<Event, Void> decide(Instant at, Input input) {
         return switch (input) {
             case AddLink(var link) -> save(at, link);
-            case RemoveLink(var subnet) ->
-                    link(subnet).isPresent()
+            case RemoveLink(var subnet, _) when link(subnet).isEmpty() ->
+                    new Decision.Ignored<>("no such link");
+            case RemoveLink(var subnet, var basis) ->
+                    basis.equals(this)
                             ? Decision.accepted(new LinkRemoved(at, subnet))
-                            : new Decision.Ignored<>("no such link");
+                            : Decision.conflict("The links have changed meanwhile. Try again.");
             case ReportLinkAddress(var subnet, var reported) ->
                     link(subnet)
                             .filter(link -> !link.addresses().contains(reported))

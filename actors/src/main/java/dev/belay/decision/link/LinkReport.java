@@ -49,6 +49,10 @@ public record LinkReport(
 
         /** Returns the same text for both directions. */
         String pair() {
+            return pair(from, to);
+        }
+
+        static String pair(String from, String to) {
             return from.compareTo(to) < 0 ? from + " and " + to : to + " and " + from;
         }
     }

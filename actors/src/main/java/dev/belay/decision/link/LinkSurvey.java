@@ -9,10 +9,8 @@ import dev.belay.model.ServerName;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
@@ -164,28 +162,52 @@ public record LinkSurvey(
             return Optional.of(
                     "The main link cannot be removed, because it has the nodes' addresses. To move it to another network, use: belay cluster set-address");
         }
-        if (configured.link(link).isEmpty()) {
+        var removed = configured.link(link).orElse(null);
+        if (removed == null) {
             return Optional.of("The cluster has no link %s.".formatted(link));
         }
-        return pathsByPair().entrySet().stream()
-                .filter(pair -> dependsOn(link, pair.getValue()))
+        var ends =
+                nodes.stream()
+                        .filter(node -> removed.addressOf(node).isPresent())
+                        .map(ServerName::value)
+                        .sorted()
+                        .toList();
+        return ends.stream()
+                .filter(node -> reports.stream().noneMatch(report -> report.node().equals(node)))
+                .findFirst()
+                .map(node ->
+                        "%s does not respond, so it is unknown whether it needs this link. Start that node, or remove it from the cluster first."
+                                .formatted(node))
+                .or(() -> dependentPair(link, ends));
+    }
+
+    private Optional<String> dependentPair(String link, List<String> ends) {
+        var pathsByPair = paths().stream().collect(Collectors.groupingBy(LinkPath::pair));
+        return ends.stream()
+                .flatMap(node ->
+                        ends.stream()
+                                .filter(peer -> node.compareTo(peer) < 0)
+                                .map(peer -> LinkPath.pair(node, peer)))
+                .filter(pair -> mayDependOn(link, pathsByPair.getOrDefault(pair, List.of())))
                 .findFirst()
                 .map(pair ->
                         "%s is the last working link between %s. Repair or add another link first."
-                                .formatted(link, pair.getKey()));
+                                .formatted(link, pair));
     }
 
-    private static boolean dependsOn(String link, List<LinkPath> paths) {
-        return paths.stream()
-                        .anyMatch(path ->
-                                path.link().equals(link) && path.state() != LinkReport.State.DOWN)
+    /**
+     * Two nodes without probes on the link do not use it, so that a link whose prober cannot start
+     * can be removed. Otherwise, another link must be up in both directions.
+     */
+    private static boolean mayDependOn(String link, List<LinkPath> paths) {
+        var workingDirections =
+                paths.stream()
+                        .filter(path ->
+                                !path.link().equals(link) && path.state() == LinkReport.State.UP)
+                        .collect(Collectors.groupingBy(LinkPath::link, Collectors.counting()));
+        return !workingDirections.containsValue(2L)
                 && paths.stream()
-                        .noneMatch(path ->
-                                !path.link().equals(link) && path.state() == LinkReport.State.UP);
-    }
-
-    private Map<String, List<LinkPath>> pathsByPair() {
-        return paths().stream()
-                .collect(Collectors.groupingBy(LinkPath::pair, TreeMap::new, Collectors.toList()));
+                        .anyMatch(path ->
+                                path.link().equals(link) && path.state() != LinkReport.State.DOWN);
     }
 }

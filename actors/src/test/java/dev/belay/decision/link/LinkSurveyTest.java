@@ -38,17 +38,25 @@ class LinkSurveyTest {
                 "");
     }
 
+    private static List<LinkPath> paths(String from, String to, State main, State cable) {
+        return List.of(
+                new LinkPath(from, to, ClusterLinks.MAIN, main, true, 0, 0),
+                new LinkPath(from, to, CABLE, cable, false, 0, 0));
+    }
+
     private static LinkSurvey survey(ClusterLinks links, State main, State cable) {
-        var paths =
-                List.of(
-                        new LinkPath("alpha", "beta", ClusterLinks.MAIN, main, true, 0, 0),
-                        new LinkPath("alpha", "beta", CABLE, cable, false, 0, 0));
+        return survey(
+                links, paths("alpha", "beta", main, cable), paths("beta", "alpha", main, cable));
+    }
+
+    private static LinkSurvey survey(
+            ClusterLinks links, List<LinkPath> fromAlpha, List<LinkPath> fromBeta) {
         return new LinkSurvey(
                 links,
                 List.of(ALPHA, BETA, GAMMA),
                 List.of(
-                        report(ALPHA, 1, paths, "10.1.0.1", "10.2.0.1"),
-                        report(BETA, 2, List.of(), "10.1.0.2"),
+                        report(ALPHA, 1, fromAlpha, "10.1.0.1", "10.2.0.1"),
+                        report(BETA, 2, fromBeta, "10.1.0.2"),
                         report(GAMMA, 3, List.of())));
     }
 
@@ -100,6 +108,29 @@ class LinkSurveyTest {
                 .contains("last working link between alpha and beta");
         assertThat(survey(WITH_CABLE, State.UP, State.UP).refusalToRemove("10.0.0.0/24").orElse(""))
                 .contains("main link cannot");
+    }
+
+    @Test
+    void keepsALinkUnlessBothEndsConfirmAnother() {
+        var fromAlpha = paths("alpha", "beta", State.UP, State.UP);
+        for (var fromBeta :
+                List.of(paths("beta", "alpha", State.DOWN, State.UP), List.<LinkPath>of())) {
+            assertThat(survey(WITH_CABLE, fromAlpha, fromBeta).refusalToRemove(CABLE).orElse(""))
+                    .contains("last working link");
+        }
+        var complete = survey(WITH_CABLE, State.UP, State.UP);
+        var withoutBeta =
+                new LinkSurvey(WITH_CABLE, complete.nodes(), complete.reports().subList(0, 1));
+        assertThat(withoutBeta.refusalToRemove(CABLE).orElse("")).contains("beta does not respond");
+    }
+
+    @Test
+    void secondOfTwoSimultaneousRemovalsIsRefused() {
+        var other = new ClusterLinks.Link("10.2.0.0/24", false, List.of());
+        var both = WITH_CABLE.apply(new ClusterLinks.LinkSaved(NOW, other));
+        var removal = new ClusterLinks.RemoveLink(CABLE, both);
+        assertThat(both.decide(NOW, removal)).isInstanceOf(Decision.Accepted.class);
+        assertThat(WITH_CABLE.decide(NOW, removal)).isInstanceOf(Decision.Rejected.class);
     }
 
     @Test

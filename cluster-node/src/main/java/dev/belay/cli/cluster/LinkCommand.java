@@ -55,12 +55,23 @@ final class LinkCommand {
             var name = Subnet.parse(subnet).map(Subnet::toString).orElse(subnet);
             var deadline = TimeMark.after(PROBE_TIMEOUT);
             var response = session.client().get(PATH);
-            while (!isProbed(response.body(), name) && !deadline.hasPassed()) {
+            while (!(isProbed(response.body(), name)
+                            && (!prefer || isInUseWhereUp(response.body(), name)))
+                    && !deadline.hasPassed()) {
                 Thread.sleep(POLL_INTERVAL);
                 response = session.client().get(PATH);
             }
             print(session, response);
         });
+    }
+
+    private static boolean isInUseWhereUp(JsonNode view, String subnet) {
+        return view.path("paths")
+                .valueStream()
+                .filter(path ->
+                        path.path("link").asText().equals(subnet)
+                                && path.path("state").asText().equals("UP"))
+                .allMatch(path -> path.path("inUse").asBoolean());
     }
 
     private static boolean isProbed(JsonNode view, String subnet) {

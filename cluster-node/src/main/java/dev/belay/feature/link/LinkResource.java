@@ -86,7 +86,7 @@ record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Res
                         request,
                         "remove a link",
                         Singletons.LINKS,
-                        new ClusterLinks.RemoveLink(name));
+                        new ClusterLinks.RemoveLink(name, survey.configured()));
         return Responses.json(200, toView(survey, links, List.of()));
     }
 
