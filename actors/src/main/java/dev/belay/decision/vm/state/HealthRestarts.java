@@ -6,11 +6,18 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.stream.Stream;
 
 /** The conditions for restarting a VM whose {@link HealthCheck} has failed. */
 public final class HealthRestarts {
+    /**
+     * A report may have been delayed while the guest recovered. Delayed reports arrive together, so
+     * one that comes this much later is current.
+     */
+    private static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(2);
+
     private HealthRestarts() {}
 
     /** Returns whether a failed probe says nothing about the guest right now (safety rule 38). */
@@ -48,9 +55,19 @@ public final class HealthRestarts {
     public static boolean shouldRestart(
             VmState.Present state, String problem, ClusterView view, Instant now) {
         return asksForRestart(state.vm(), problem)
+                && confirmsRecordedHang(state.vm(), now)
                 && !isLimitReached(state.vm(), now)
                 && view.disarmPeriod().isEmpty()
                 && !isExcused(state, view);
+    }
+
+    private static boolean confirmsRecordedHang(Vm vm, Instant now) {
+        return vm.problem()
+                .filter(recorded -> asksForRestart(vm, recorded.description()))
+                // The previous coordinator's clock may have been ahead.
+                .map(recorded -> Duration.between(recorded.since(), now).abs())
+                .filter(age -> age.compareTo(CONFIRMATION_DELAY) >= 0)
+                .isPresent();
     }
 
     private static boolean asksForRestart(Vm vm, String problem) {
@@ -60,9 +77,14 @@ public final class HealthRestarts {
                 .isPresent();
     }
 
+    /** If reports from the window may have been dropped, the number of restarts is unknown. */
     private static boolean isLimitReached(Vm vm, Instant now) {
-        return restartsSince(vm, now.minus(HealthCheck.RESTART_WINDOW)).count()
-                >= vm.spec().healthCheck().orElseThrow().maxRestarts();
+        var start = now.minus(HealthCheck.RESTART_WINDOW);
+        var reports = vm.failoverReports();
+        return (reports.size() >= Vm.MAX_FAILOVER_REPORTS
+                        && reports.getFirst().startedAt().isAfter(start))
+                || restartsSince(vm, start).count()
+                        >= vm.spec().healthCheck().orElseThrow().maxRestarts();
     }
 
     public static Stream<Failover> restartsSince(Vm vm, Instant start) {

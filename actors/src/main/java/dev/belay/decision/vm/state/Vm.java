@@ -47,7 +47,7 @@ public record Vm(
         @WireName("trouble") Optional<Problem> problem,
         List<DiskJob> jobs)
         implements VmBuilder.With {
-    private static final int MAX_FAILOVER_REPORTS = 20;
+    static final int MAX_FAILOVER_REPORTS = 20;
 
     public Vm {
         jobs = List.copyOf(jobs);

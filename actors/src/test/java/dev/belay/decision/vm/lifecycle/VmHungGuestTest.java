@@ -26,6 +26,7 @@ import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -53,13 +54,34 @@ class VmHungGuestTest {
                     .withGrantedEpoch(Samples.EPOCH_8)
                     .withUpToDateDisksOn(ALPHA);
     private static final VmState.Present RUNNING = new VmState.Running(VM, ALPHA_REPLICA);
+    private static final VmAction KILL = new VmAction.StopReplica(ALPHA_REPLICA, true);
 
+    /** Sends the same report twice, as the coordinator's polling does. */
     private static boolean restarts(VmState state, VmDecisionContext context, String problem) {
+        return restartsAfter(Duration.ofSeconds(2), state, context, problem);
+    }
+
+    private static boolean restartsAfter(
+            Duration delay, VmState state, VmDecisionContext context, String problem) {
         var input = new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(problem));
-        var decision =
+        var first =
                 (Decision.Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
-        VmDecisionInvariants.check(state, input, decision);
-        return decision.actions().contains(new VmAction.StopReplica(ALPHA_REPLICA, true));
+        assertThat(first.actions()).doesNotContain(KILL);
+        var reported = Samples.applyEvents(state, first.events());
+        var later = new VmDecisionContext(context.at().plus(delay), "witness", context.view());
+        var second = VmStateMachine.decide(reported, later, input);
+        if (!(second instanceof Decision.Accepted<VmEvent, VmAction> accepted)) {
+            return false;
+        }
+        VmDecisionInvariants.check(reported, input, accepted);
+        return accepted.actions().contains(KILL);
+    }
+
+    private static VmEvent failover(String cause) {
+        return new VmEvent.FailoverEnded(
+                NOW,
+                new Failover(
+                        1, cause, ALPHA, Optional.of(ALPHA), NOW, Optional.of(NOW), List.of()));
     }
 
     private static VmState syncing(PairPurpose purpose) {
@@ -120,18 +142,20 @@ class VmHungGuestTest {
     }
 
     @Test
+    void delayedReportsThatArriveTogetherRestartNothing() {
+        assertThat(restartsAfter(Duration.ofMillis(100), RUNNING, BOTH_SERVERS_UP, HANG)).isFalse();
+    }
+
+    @Test
+    void otherFailoversDoNotResetTheLimit() {
+        var state = Samples.applyEvents(RUNNING, List.of(failover(HANG), failover(HANG)));
+        state = Samples.applyEvents(state, Collections.nCopies(20, failover("QEMU crashed")));
+        assertThat(restarts(state, BOTH_SERVERS_UP, HANG)).isFalse();
+    }
+
+    @Test
     void limitAppliesFor24Hours() {
-        var restart =
-                new VmEvent.FailoverEnded(
-                        NOW,
-                        new Failover(
-                                1,
-                                HANG,
-                                ALPHA,
-                                Optional.of(ALPHA),
-                                NOW,
-                                Optional.of(NOW),
-                                List.of()));
+        var restart = failover(HANG);
         var twice = Samples.applyEvents(RUNNING, List.of(restart, restart));
         assertThat(restarts(Samples.applyEvents(RUNNING, List.of(restart)), BOTH_SERVERS_UP, HANG))
                 .isTrue();
