@@ -31,6 +31,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         NOT_ACCEPTABLE(406, "Not acceptable"),
         NAME_TAKEN(409, "Name already in use"),
         TOO_MANY_VMS(409, "VM limit reached"),
+        NO_FAILOVER_CAPACITY(409, "Refused by the failover capacity policy"),
         CONFLICT(409, "Conflict with the current state"),
         MALFORMED_REQUEST(400, "Malformed request"),
         MALFORMED_BODY(400, "Malformed body"),

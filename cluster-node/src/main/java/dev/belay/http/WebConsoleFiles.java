@@ -77,6 +77,7 @@ final class WebConsoleFiles extends AllDirectives {
                     "vm.js",
                     "what-if.js",
                     "links.js",
+                    "capacity.js",
                     "words.js");
 
     /** The security policy forbids external resources, inline scripts and framing. */

@@ -1,6 +1,7 @@
-// The page for accounts, new servers, cluster links, rebalancing and alerts.
+// The page for accounts, new servers, cluster links, failover capacity, rebalancing and alerts.
 import { changePassword, tokens, users } from './accounts.js';
 import { loaded } from './background.js';
+import { capacity } from './capacity.js';
 import { links } from './links.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
@@ -19,7 +20,7 @@ export function view(/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
     <p class="actions">${me.end ? changePassword() : nothing} ${isAdmin ? addServer() : nothing} ${operatesAllVms(me) ? testAlerts(overview.node) : nothing}</p>
     ${operatesAllVms(me) ? html`<section id="spread"><h2>Rebalance VMs</h2>
       ${currentTasks(tasks.filter((task) => task.operation === 'spread'), me)} ${loaded('spread', spread)}</section>` : nothing}
-    ${me.vms.length ? nothing : links(isAdmin)}
+    ${me.vms.length ? nothing : html`${links(isAdmin)} ${capacity(isAdmin)}`}
     ${isAdmin ? html`${users()} ${tokens()}` : nothing}`;
 }
 

@@ -64,7 +64,7 @@ function draw() {
         ${old(answers?.overview)}
         ${cluster.problem ? refused(cluster.problem) : isThere ? pages[page].view({ ...answers, name }) : html`<p class="soft">${answers ? 'No data is available for this page.' : 'Loading…'}</p>`}
       </main>
-      ${dialog()}`,
+      ${dialog(answers?.me)}`,
     document.body,
   );
   if (isThere && drawn !== location.hash) {

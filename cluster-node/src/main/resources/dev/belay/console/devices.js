@@ -84,7 +84,7 @@ const changeBootOrder = (/** @type {Vm} */ vm) => button('Reorder', {
 /** @type {(vm: Vm, drive: Cdrom) => unknown} */
 const bootOnce = (vm, { name, image }) => button('Boot once', {
   title: `Start ${vm.name} from ${image}?`, text: 'The regular boot order applies again when the guest reboots.',
-  run: () => send('POST', `vms/${vm.name}/start?bootFrom=${name}`),
+  path: `vms/${vm.name}/start?bootFrom=${name}`,
 });
 
 /** @type {(nic: Partial<Nic>) => Input[]} */

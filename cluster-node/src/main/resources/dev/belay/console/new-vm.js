@@ -5,7 +5,7 @@ import { bridgeNames, imageNames } from './devices.js';
 import { html, nothing } from './lit-html.js';
 import { plain } from './orders.js';
 import { headline } from './overview.js';
-import { operatesAllVms, redraw } from './ui.js';
+import { capacityOverride, operatesAllVms, overridesCapacity, redraw } from './ui.js';
 import { levels } from './words.js';
 
 const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', system: 'linux', firmware: 'bios', bridge: null, vlan: '' };
@@ -108,7 +108,7 @@ async function submit(event) {
   made = [];
   problem = null;
   redraw();
-  const outcome = await send('POST', 'vms', own ?? specification(filled()));
+  const outcome = await send('POST', overridesCapacity(event) ? 'vms?overrideCapacity=true' : 'vms', own ?? specification(filled()));
   isSent = false;
   problem = outcome.problem ?? null;
   if (problem) {
@@ -168,7 +168,7 @@ export function view({ me }) {
       </div>
       <div class="send">
         ${others.length ? html`<div role="alert">${others.map((text) => html`<p class="refusal">${text}</p>`)}</div>` : nothing}
-        <button ?disabled=${isSent}>${isSent ? 'Creating…' : 'Create'}</button>
+        <button ?disabled=${isSent}>${isSent ? 'Creating…' : 'Create'}</button> ${capacityOverride(me, problem)}
       </div>
     </form>`;
 }

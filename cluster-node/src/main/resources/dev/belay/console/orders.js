@@ -2,8 +2,8 @@
 import { refresh } from './background.js';
 import { send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
-import { redraw, refusal } from './ui.js';
-/** @import { Problem } from './types.js' */
+import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
+/** @import { Problem, Session } from './types.js' */
 
 /**
  * @typedef {Record<string, string>} Values
@@ -59,10 +59,12 @@ function clear() {
 
 const leave = () => document.querySelector('dialog')?.close();
 
-/** @type {(order: Order, values: Values) => Promise<Outcome>} */
-const request = ({ method = 'POST', path = '', inputs, body }, values) => (inputs && !body
-  ? send(method, `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams(given(values))}`)
-  : send(method, path, body?.(values)));
+/** @type {(order: Order, values: Values, isOverride: boolean) => Promise<Outcome>} */
+function request({ method = 'POST', path = '', inputs, body }, values, isOverride) {
+  const query = new URLSearchParams(inputs && !body ? given(values) : {});
+  if (isOverride) query.set('overrideCapacity', 'true');
+  return send(method, `${query}` ? `${path}${path.includes('?') ? '&' : '?'}${query}` : path, body?.(values));
+}
 
 async function give(/** @type {SubmitEvent} */ event) {
   event.preventDefault();
@@ -76,7 +78,7 @@ async function give(/** @type {SubmitEvent} */ event) {
   }));
   Object.assign(own, { isSent: true, problem: undefined });
   redraw();
-  const { answer, problem } = await (order.run?.(values) ?? request(order, values));
+  const { answer, problem } = await (order.run?.(values) ?? request(order, values, overridesCapacity(event)));
   Object.assign(own, { isSent: false, problem, result: problem ? null : (order.result ?? warnings)(answer) });
   if (!problem && !own.result && shown === own) leave();
   refresh();
@@ -95,11 +97,13 @@ function control(/** @type {Input} */ { name, now = '', choices, type, placehold
       autocomplete="off" autocapitalize="off" spellcheck="false">`;
 }
 
-export const dialog = () => html`<dialog aria-labelledby="order" @close=${clear}>${shown ? html`
+export const dialog = (/** @type {Session | undefined} */ me) => html`<dialog aria-labelledby="order" @close=${clear}>${shown ? html`
   <h2 id="order">${shown.order.title}</h2>
   ${shown.result ? html`${shown.result}<p class="actions"><button @click=${leave}>Close</button></p>` : html`<form @submit=${give}>
     <p>${shown.order.text}</p>
     ${shown.order.inputs?.map((input) => html`<label>${input.label} ${control(input)}</label>`)}
     ${refusal(shown.problem)}
-    <p class="actions"><button ?disabled=${shown.isSent}>${shown.order.label}</button> <button type="button" @click=${leave}>Cancel</button></p>
+    <p class="actions"><button ?disabled=${shown.isSent}>${shown.order.label}</button>
+      ${shown.order.run ? nothing : capacityOverride(me, shown.problem)}
+      <button type="button" @click=${leave}>Cancel</button></p>
   </form>`}` : nothing}</dialog>`;

@@ -1,7 +1,7 @@
 // The parts of the API's schemas that the console reads. openapi.yaml defines them.
 
 /**
- * @typedef {{detail: string, hint: string}} Problem
+ * @typedef {{detail: string, hint: string, type?: string}} Problem
  * @typedef {{name: string, role: string, vms: string[], end: ?string}} Session
  * @typedef {{name: string, role: string, state: string, api: string}} NodeLine
  * @typedef {{node: string, nodes: NodeLine[], vms: {name: string, secondary: ?string, percent: ?number}[]}} Overview

@@ -12,6 +12,12 @@ export const operatesAllVms = (/** @type {?Session} */ me) => mayOrder(me) && !m
 export const refusal = (/** @type {Problem | null | undefined} */ problem) =>
   (problem ? html`<p class="refusal" role="alert">${problem.detail} ${problem.hint}</p>` : nothing);
 
+/** @type {(me: Session | null | undefined, problem: Problem | null | undefined) => unknown} */
+export const capacityOverride = (me, problem) => (me?.role === 'ADMIN' && problem?.type?.endsWith(':no-failover-capacity')
+  ? html`<button name="overrideCapacity">Override the policy</button>` : nothing);
+
+export const overridesCapacity = (/** @type {SubmitEvent} */ event) => event.submitter?.getAttribute('name') === 'overrideCapacity';
+
 /** Splits a comma-separated list. */
 export const split = (/** @type {string} */ text) => text.split(',').map((word) => word.trim()).filter(Boolean);
 

@@ -1232,7 +1232,7 @@ paths:
       tags: [cluster]
       operationId: removeLink
       x-role: admin
-      summary: Remove a cluster link unless two nodes depend on it
+      summary: Remove a cluster link unless two nodes may depend on it
       parameters:
         - {name: subnet, in: query, description: 'An IPv4 subnet, such as 10.1.0.0/24', required: true, schema: {type: string}}
       responses:
@@ -1257,7 +1257,7 @@ paths:
       tags: [cluster]
       operationId: shutDownCluster
       x-role: admin
-      summary: Stop all VMs and power off all nodes. A shutdown in progress can only be shortened
+      summary: Stop all VMs and power off all nodes. Until a node has booted again, another request can only shorten the shutdown
       parameters:
         - {name: withinSeconds, in: query, description: The time until the machines must be off, schema: {type: integer, format: int64, minimum: 60, maximum: 86400, default: 300}}
       responses:
@@ -1742,7 +1742,7 @@ components:
       description: 'Problem type: not-acceptable'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Conflict:
-      description: 'Problem types: name-taken, too-many-vms, conflict'
+      description: 'Problem types: name-taken, too-many-vms, no-failover-capacity, conflict'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     NoWebSocket:
       description: 'Problem type: upgrade-required. This endpoint requires a WebSocket'

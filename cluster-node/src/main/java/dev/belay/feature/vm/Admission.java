@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Problem;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.Singletons;
@@ -71,15 +72,26 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
         try {
             var before =
                     api.replyAwaiter().awaitOrThrowNotResponding(api.entities().lookUp(vm)).state();
-            if (new VmSimulation(api.reader().view(), Instant.now()).applyInput(before, request)
-                    instanceof Present expected) {
-                requireCapacity(List.of(expected));
-            }
+            requireCapacityAfter(before, request);
             var after = sender.send(vm, request);
             HandlerGroup.pollUntil(MODEL_TIMEOUT, () -> isVisibleLocally(after));
             return after;
         } finally {
             ONE_AT_A_TIME.release();
+        }
+    }
+
+    private void requireCapacityAfter(VmState state, VmInput.Request request) {
+        if (new VmSimulation(api.reader().view(), Instant.now()).applyInput(state, request)
+                instanceof Present expected) {
+            requireCapacity(List.of(expected));
+        }
+    }
+
+    void requireRoomToStart(Present state) {
+        requireNoShutdown();
+        if (isEnforced()) {
+            requireCapacityAfter(state, new VmInput.Start());
         }
     }
 
@@ -156,11 +168,12 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
                         CapacityForecast.shortfalls(view, before),
                         CapacityForecast.shortfalls(view, after.values()));
         if (shortfall.isPresent()) {
-            throw ProblemException.conflict(
+            throw new ProblemException(
+                    Problem.Code.NO_FAILOVER_CAPACITY,
                     "The failover capacity policy refuses this request. "
                             + describe(shortfall.get(), caller)
                             + VmResource.NOTHING_CHANGED,
-                    "Stop or shrink a VM, or add memory. An admin can use --override-capacity on the command line, or overrideCapacity=true in the API.");
+                    "Stop or shrink a VM, or add memory. An admin can override the policy with --override-capacity, or overrideCapacity=true in the API.");
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Problem;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -474,10 +475,12 @@ record VmCreationHandler(
         } catch (ProblemException e) {
             var problem = e.problem();
             throw new ProblemException(
-                    problem.code(),
-                    "All VMs were created, but not all were started. "
-                            + problem.detail().replace(VmResource.NOTHING_CHANGED, ""),
-                    problem.hint());
+                    new Problem(
+                            problem.code(),
+                            "All VMs were created, but not all were started. "
+                                    + problem.detail().replace(VmResource.NOTHING_CHANGED, ""),
+                            problem.hint(),
+                            problem.extensions()));
         }
     }
 

@@ -352,9 +352,11 @@ public final class VmResource {
         var vm = parseName(name);
         boolean kill = QueryParameters.parseAndValidate(request, "kill").flag("kill", false);
         // Rebooting a VM that is shutting down amounts to starting it.
-        VmCreationHandler.RequestSender sender =
-                requireVm(vm).vm().shouldRun() ? this::submit : this::admitAndSubmit;
-        var state = new VmReboot(vm, sender, () -> requireVm(vm)).run(kill);
+        var current = requireVm(vm);
+        if (!current.vm().shouldRun() && !(current instanceof VmState.Stopped)) {
+            admission.ifPresent(rules -> rules.requireRoomToStart(current));
+        }
+        var state = new VmReboot(vm, this::submit, () -> requireVm(vm)).run(kill);
         return Responses.json(202, VmView.of(vm, state, reader.view()));
     }
 
