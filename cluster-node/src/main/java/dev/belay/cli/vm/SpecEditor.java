@@ -19,10 +19,6 @@ import java.util.Optional;
 final class SpecEditor {
     private SpecEditor() {}
 
-    static boolean hasTerminal() {
-        return Optional.ofNullable(System.console()).filter(Console::isTerminal).isPresent();
-    }
-
     static void edit(Session session, String vmName, CapacityOverride override)
             throws IOException, InterruptedException {
         var vm = session.client().get(ApiPaths.vm(vmName)).body();

@@ -1,5 +1,6 @@
 package dev.belay.cli.vm;
 
+import dev.belay.cli.common.Session;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
@@ -119,7 +120,7 @@ final class VmChangeCommand extends VmSubcommand {
         if (name.isPresent()
                 && specFile.isEmpty()
                 && fields.isEmpty()
-                && SpecEditor.hasTerminal()) {
+                && Session.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get(), override));
         }
         if (specFile.isPresent() == !fields.isEmpty() || (specFile.isEmpty() && name.isEmpty())) {

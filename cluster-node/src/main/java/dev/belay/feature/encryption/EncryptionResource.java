@@ -138,18 +138,8 @@ record EncryptionResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse submit(HttpRequest request, String description, EncryptionInput command) {
-        var state =
-                api.replyAwaiter()
-                        .await(
-                                ReplyAwaiter.RequestInfo.idempotent(description, PATH),
-                                api.entities()
-                                        .request(
-                                                Singletons.ENCRYPTION,
-                                                command,
-                                                Optional.of(
-                                                        Caller.of(request).auditRecord(command))),
-                                ReplyAwaiter.asConflict("Nothing was changed."));
-        return Responses.json(200, toView(state));
+        return Responses.json(
+                200, toView(api.submit(request, description, Singletons.ENCRYPTION, command)));
     }
 
     private EncryptionView toView(EncryptionState state) {
