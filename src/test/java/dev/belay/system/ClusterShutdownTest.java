@@ -179,6 +179,10 @@ class ClusterShutdownTest {
         beginAndStallAtDb(300);
         assertThat(RawApi.call(lab, "POST", "/api/v1/vms/idle/start", "").errorText())
                 .contains("during a cluster shutdown");
+        var qemu = lab.qemuProcesses("db");
+        assertThat(RawApi.call(lab, "POST", "/api/v1/vms/db/reboot?kill=true", "").errorText())
+                .contains("during a cluster shutdown");
+        assertThat(lab.qemuProcesses("db")).isNotEmpty().isEqualTo(qemu);
         cluster.belay("cluster shutdown --cancel");
         cluster.belay("vm reboot db --kill --wait");
         assertOnlyRunningVmsReturn();

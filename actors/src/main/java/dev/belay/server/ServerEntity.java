@@ -317,7 +317,8 @@ public final class ServerEntity
                                 .filter(timeout -> loss.silentFor().compareTo(timeout) >= 0)
                                 .isPresent();
         // After a power failure, a server that refuses connections is probably still booting.
-        if ((loss.processDead() || silentTooLong) && !environment.isClusterShuttingDown()) {
+        if ((loss.processDead() || silentTooLong)
+                && !environment.clusterShutdown().keepsVmsStopped()) {
             return ServerInput.FencingMode.IMMEDIATE;
         }
         return environment.needsPowerOff(name)

@@ -2,6 +2,7 @@ package dev.belay.server;
 
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.server.ServerAction;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
 import java.time.Duration;
@@ -69,6 +70,5 @@ public interface ServerEntityEnvironment {
     /** Sends the action to its recipient. Delivery is not guaranteed. */
     void dispatch(ServerAction action);
 
-    /** Returns true from the beginning of a cluster shutdown until its VMs start again. */
-    boolean isClusterShuttingDown();
+    ClusterShutdown clusterShutdown();
 }

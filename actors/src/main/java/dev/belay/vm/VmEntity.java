@@ -42,6 +42,9 @@ public final class VmEntity
         extends StateMachineEntity<VmEntity.Message, VmInput, VmEvent, VmState, VmAction> {
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "vm");
 
+    public static final Reply<VmState> SHUTDOWN_STEP_NOT_DUE =
+            Reply.conflict("The cluster shutdown is in another phase");
+
     /** How often unacknowledged actions are resent and the cluster view is rechecked. */
     private static final Duration TICK_INTERVAL = Duration.ofSeconds(1);
 
@@ -52,6 +55,13 @@ public final class VmEntity
             implements Message {}
 
     public record AuditedRequest(@WireName("by") AuditRecord audit, Request request)
+            implements Message {}
+
+    /**
+     * A stop or start for the cluster shutdown that began at the given time. It is refused unless
+     * this node sees that shutdown in the matching phase, so a late stop cannot follow the start.
+     */
+    public record ShutdownStep(Instant beganAt, AuditRecord audit, Request request)
             implements Message {}
 
     /** An input that needs no reply. It comes from a server or from a server's entity. */
@@ -251,6 +261,12 @@ public final class VmEntity
                 }
                 yield runWithAudit(Optional.of(audit), () -> onMessage(state, request));
             }
+            case ShutdownStep(var beganAt, var audit, var request) ->
+                    environment.clusterShutdown().permits(beganAt, request.input())
+                            ? onMessage(state, new AuditedRequest(audit, request))
+                            : Effect()
+                                    .none()
+                                    .thenRun(() -> request.replyTo().tell(SHUTDOWN_STEP_NOT_DUE));
             case DeliverInput(VmInput.SwitchoverReady input) -> onHandOverReady(state, input);
             case TimerFired(VmInput.SwitchoverReady input) -> onHandOverReady(state, input);
             case DeliverInput(var input) -> process(state, input);

@@ -2,6 +2,7 @@ package dev.belay.vm;
 
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
@@ -11,6 +12,8 @@ public interface VmEntityEnvironment {
     ServerName self();
 
     ClusterView view();
+
+    ClusterShutdown clusterShutdown();
 
     /**
      * Returns the sequence number of the last event that this node has read for the persistence ID.

@@ -10,6 +10,7 @@ import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.entity.Reply;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -116,8 +117,8 @@ class ServerEntityTest {
         }
 
         @Override
-        public boolean isClusterShuttingDown() {
-            return false;
+        public ClusterShutdown clusterShutdown() {
+            return ClusterShutdown.NONE;
         }
 
         @Override

@@ -8,6 +8,7 @@ import dev.belay.decision.QemuInfo;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
@@ -168,6 +169,11 @@ class SwitchoverTest {
         @Override
         public ServerName self() {
             return new ServerName("witness");
+        }
+
+        @Override
+        public ClusterShutdown clusterShutdown() {
+            return ClusterShutdown.NONE;
         }
 
         @Override

@@ -6,7 +6,9 @@ import com.typesafe.config.ConfigFactory;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
@@ -18,6 +20,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -78,6 +81,7 @@ class VmEntityTest {
     private static final class FakeEnvironment implements VmEntityEnvironment {
         private final ActorRef<VmAction> probe;
         private volatile ClusterView clusterView = viewWithFreeMemory(4096);
+        private volatile ClusterShutdown shutdown = ClusterShutdown.NONE;
 
         FakeEnvironment(ActorRef<VmAction> probe) {
             this.probe = probe;
@@ -91,6 +95,11 @@ class VmEntityTest {
         @Override
         public ServerName self() {
             return new ServerName("witness");
+        }
+
+        @Override
+        public ClusterShutdown clusterShutdown() {
+            return shutdown;
         }
 
         @Override
@@ -132,6 +141,35 @@ class VmEntityTest {
                 new VmEntity.Request(new VmInput.Create(spec, false), replyTo));
 
         assertThat(shard.receiveMessage()).isInstanceOf(ClusterSharding.Passivate.class);
+    }
+
+    private Reply<VmState> sendShutdownStep(Instant beganAt, VmInput.Request request) {
+        var audit = new AuditRecord(beganAt, "cluster shutdown", "", "", "Stop");
+        return vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+                        new VmEntity.ShutdownStep(
+                                beganAt, audit, new VmEntity.Request(request, replyTo)))
+                .reply();
+    }
+
+    @Test
+    void lateStopOfACanceledShutdownIsRefused() {
+        var beganAt = Instant.ofEpochSecond(1);
+        vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
+                new VmEntity.Request(new VmInput.Create(spec, false), replyTo));
+        environment.shutdown =
+                ClusterShutdown.NONE.apply(
+                        new ClusterShutdown.ShutdownBegan(beganAt, Duration.ofMinutes(5)));
+        assertThat(sendShutdownStep(beganAt, new VmInput.Start()))
+                .isEqualTo(VmEntity.SHUTDOWN_STEP_NOT_DUE);
+
+        environment.shutdown =
+                environment.shutdown.apply(
+                        new ClusterShutdown.ShutdownAdvanced(
+                                beganAt, ClusterShutdown.Phase.STARTING_VMS));
+        assertThat(sendShutdownStep(beganAt, new VmInput.Start())).isInstanceOf(Reply.Done.class);
+        assertThat(sendShutdownStep(beganAt, new VmInput.Stop(true)))
+                .isEqualTo(VmEntity.SHUTDOWN_STEP_NOT_DUE);
+        assertThat(((VmState.Present) vmEntity.getState()).vm().shouldRun()).isTrue();
     }
 
     @Test

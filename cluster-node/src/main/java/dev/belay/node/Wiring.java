@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.decision.shutdown.ClusterShutdown;
 import static java.util.stream.Collectors.groupingBy;
 
 import dev.belay.cluster.ClusterModel;
@@ -203,8 +204,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public boolean isClusterShuttingDown() {
-        return model.state(Singletons.SHUTDOWN).keepsVmsStopped();
+    public ClusterShutdown clusterShutdown() {
+        return model.state(Singletons.SHUTDOWN);
     }
 
     @Override

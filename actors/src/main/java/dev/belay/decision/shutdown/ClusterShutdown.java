@@ -1,6 +1,7 @@
 package dev.belay.decision.shutdown;
 
 import dev.belay.decision.Decision;
+import dev.belay.decision.VmInput;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -14,7 +15,7 @@ import java.util.stream.Stream;
 /**
  * The progress of a cluster shutdown.
  *
- * @param beganAt also identifies the shutdown
+ * @param beganAt also identifies the shutdown, and is kept after its end
  * @param vms the VMs that start again afterward. Each is recorded before it is stopped.
  * @param participants the nodes that will power off or have done so
  */
@@ -49,7 +50,13 @@ public record ClusterShutdown(
 
     public sealed interface Input {}
 
-    public record BeginShutdown(Duration within) implements Input {}
+    /**
+     * Begins a shutdown, or shortens the one in progress.
+     *
+     * @param lastEnded the latest shutdown, if the sender knew that it was over. This keeps a late
+     *     request from undoing a cancellation.
+     */
+    public record BeginShutdown(Duration within, Optional<Instant> lastEnded) implements Input {}
 
     public record CancelShutdown() implements Input {}
 
@@ -93,12 +100,36 @@ public record ClusterShutdown(
         return participants.stream().filter(entry -> entry.node().equals(node)).findFirst();
     }
 
+    /** Returns whether the node has joined this shutdown during its current boot. */
+    public boolean includesBoot(ServerName node, String bootId) {
+        return participant(node).filter(entry -> entry.bootId().equals(bootId)).isPresent();
+    }
+
+    /** Power can fail again before the VMs have started, so one returned node is enough. */
+    private boolean isOver() {
+        return !keepsVmsStopped() || hasAnyNodeReturned();
+    }
+
+    public BeginShutdown beginRequest(Duration limit) {
+        return new BeginShutdown(limit, Optional.of(beganAt).filter(_ -> isOver()));
+    }
+
+    /** Returns whether a stop or start that was sent for the given shutdown is still due. */
+    public boolean permits(Instant id, VmInput.Request request) {
+        return id.equals(beganAt)
+                && (request instanceof VmInput.Stop
+                        ? keepsVmsStopped()
+                        : phase == Phase.STARTING_VMS);
+    }
+
     public Decision<Event, Void> decide(Instant at, Input input) {
         return switch (input) {
-            // Power can fail again before the VMs have started.
-            case BeginShutdown(var limit) when !keepsVmsStopped() || hasAnyNodeReturned() ->
-                    Decision.accepted(new ShutdownBegan(at, limit));
-            case BeginShutdown(var limit)
+            case BeginShutdown(var limit, var lastEnded) when isOver() ->
+                    lastEnded.equals(Optional.of(beganAt))
+                            ? Decision.accepted(new ShutdownBegan(at, limit))
+                            : Decision.conflict(
+                                    "A shutdown has ended since this request was sent. To begin another, repeat the request.");
+            case BeginShutdown(var limit, _)
                     when !at.isBefore(beganAt) && at.plus(limit).isBefore(beganAt.plus(within)) ->
                     Decision.accepted(
                             new ShutdownShortened(at, Duration.between(beganAt, at.plus(limit))));
@@ -146,7 +177,8 @@ public record ClusterShutdown(
                     new ClusterShutdown(phase, beganAt, limit, vms, participants);
             case ShutdownAdvanced(_, var next) ->
                     next == Phase.NONE
-                            ? NONE
+                            ? new ClusterShutdown(
+                                    next, beganAt, Duration.ZERO, List.of(), List.of())
                             : new ClusterShutdown(next, beganAt, within, vms, participants);
         };
     }

@@ -29,7 +29,7 @@ class ShutdownScheduleTest {
     private static final ClusterShutdown BEGUN =
             after(
                     ClusterShutdown.NONE,
-                    new ClusterShutdown.BeginShutdown(WITHIN),
+                    ClusterShutdown.NONE.beginRequest(WITHIN),
                     new ClusterShutdown.RememberVms(NOW, VMS.stream().map(Present::name).toList()),
                     report(ALPHA, false),
                     report(BETA, false));
@@ -96,12 +96,7 @@ class ShutdownScheduleTest {
         assertThat(at(BEGUN, 255).isPowerOffDue(true)).isTrue();
         assertThat(at(poweringOff, 999).isPowerOffDue(false)).as("long afterward").isFalse();
         assertThat(
-                        at(
-                                        after(
-                                                BEGUN,
-                                                new ClusterShutdown.BeginShutdown(
-                                                        Duration.ofMinutes(1))),
-                                        50)
+                        at(after(BEGUN, BEGUN.beginRequest(Duration.ofMinutes(1))), 50)
                                 .isPowerOffDue(true))
                 .as("shortened")
                 .isTrue();
@@ -120,6 +115,19 @@ class ShutdownScheduleTest {
     }
 
     @Test
+    void onlyARequestMadeAfterTheCancellationBeginsAnotherShutdown() {
+        var canceled = after(BEGUN, new ClusterShutdown.CancelShutdown());
+        var ended = after(canceled, new ClusterShutdown.AdvanceShutdown(NOW, Phase.NONE));
+        for (var state : List.of(canceled, ended)) {
+            for (var earlier : List.of(ClusterShutdown.NONE, BEGUN)) {
+                assertThat(state.decide(NOW, earlier.beginRequest(WITHIN)))
+                        .isInstanceOf(Decision.Rejected.class);
+            }
+            assertThat(after(state, state.beginRequest(WITHIN)).keepsVmsStopped()).isTrue();
+        }
+    }
+
+    @Test
     void oneRebootIsNoProofOfPowerWhileOthersStillShutDown() {
         var oneBack = after(BEGUN, report(ALPHA, true));
         var wait = ShutdownSchedule.WAIT_FOR_OTHER_NODES;
@@ -133,9 +141,9 @@ class ShutdownScheduleTest {
 
     @Test
     void secondOutageBeforeTheVmsStartKeepsTheirList() {
-        var begin = new ClusterShutdown.BeginShutdown(WITHIN);
-        assertThat(after(BEGUN, begin)).isEqualTo(BEGUN);
-        var second = after(BEGUN, report(ALPHA, true), begin);
+        assertThat(after(BEGUN, BEGUN.beginRequest(WITHIN))).isEqualTo(BEGUN);
+        var oneBack = after(BEGUN, report(ALPHA, true));
+        var second = after(oneBack, oneBack.beginRequest(WITHIN));
         assertThat(second.participants()).isEmpty();
         assertThat(second.vms()).hasSize(4);
     }

@@ -99,7 +99,7 @@ final class ShutdownCommand implements Callable<Integer> {
                 () ->
                         phase(response).equals("NONE")
                                 ? "No shutdown is in progress."
-                                : "Canceled the shutdown. Its VMs are starting again. Nodes that are already powering off must be switched on.");
+                                : "Canceled the shutdown. Its VMs are starting again. A node that is already powering off, or is cut off until the deadline, must be switched on again.");
     }
 
     private static String phase(Response response) {

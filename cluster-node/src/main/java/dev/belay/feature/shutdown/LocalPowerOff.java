@@ -1,5 +1,7 @@
 package dev.belay.feature.shutdown;
 
+import dev.belay.os.TimeMark;
+import dev.belay.decision.shutdown.ShutdownObserver;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.shutdown.ClusterShutdown;
@@ -23,12 +25,20 @@ import org.slf4j.LoggerFactory;
 final class LocalPowerOff {
     private static final Logger LOG = LoggerFactory.getLogger(LocalPowerOff.class);
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration POWER_OFF_TIME = Duration.ofMinutes(1);
+    private static final Duration RETRY_INTERVAL = Duration.ofSeconds(10);
+
+    /** How long a new process looks for the quorum, which may know of a cancellation. */
+    private static final Duration QUORUM_WAIT = Duration.ofSeconds(10);
 
     private final NodeContext node;
     private final ShutdownClock clock;
     private final PowerOffDeadline deadline;
+    private final TimeMark quorumWaitEnd = TimeMark.after(QUORUM_WAIT);
+    private volatile Instant requestedHere = Instant.MIN;
     private Optional<ClusterShutdown> deadlineSavedFor = Optional.empty();
-    private Instant handledShutdown = Instant.MIN;
+    private boolean mayHaveDeadline = true;
+    private TimeMark nextAttempt = TimeMark.now();
 
     LocalPowerOff(NodeContext node, ShutdownClock clock) {
         this.node = node;
@@ -39,43 +49,47 @@ final class LocalPowerOff {
                         node.settings().bootId());
     }
 
+    void onRequested(Instant beganAt) {
+        requestedHere = beganAt;
+    }
+
     void poll() {
-        var reading = clock.read();
-        if (reading.isEmpty()) {
-            if (deadline.isDue()) {
+        var observer = clock.read();
+        if (observer.isEmpty()) {
+            if (deadline.isDue()
+                    && quorumWaitEnd.hasPassed()
+                    && !node.journal().hasQuorumContact()) {
                 powerOff();
             }
-        } else if (reading.get().schedule().shutdown().keepsVmsStopped()) {
-            takePart(reading.get());
-        } else {
+        } else if (observer.get().shutdown().keepsVmsStopped()) {
+            takePart(observer.get());
+        } else if (mayHaveDeadline) {
             deadline.clear();
+            mayHaveDeadline = false;
         }
     }
 
-    private void takePart(ShutdownClock.Reading reading) {
-        var shutdown = reading.schedule().shutdown();
+    private void takePart(ShutdownObserver observer) {
+        var shutdown = observer.shutdown();
         var name = node.settings().self().name();
         var bootId = node.settings().bootId();
-        var self = shutdown.participant(name).orElse(null);
-        if (self == null) {
-            if (reading.sawBeginning() && !shutdown.hasAnyNodeReturned()) {
-                report(shutdown, new Participant(name, bootId, false));
-            }
-        } else if (!self.bootId().equals(bootId)) {
-            if (!self.hasReturned() && isReadyForVms(name)) {
-                report(shutdown, new Participant(name, self.bootId(), true));
-            }
-        } else if (!handledShutdown.equals(shutdown.beganAt())) {
-            awaitTurn(reading.schedule());
+        observer.dueReport(
+                        name,
+                        bootId,
+                        requestedHere.equals(shutdown.beganAt()),
+                        isReadyForVms(name))
+                .ifPresent(participant -> report(shutdown, participant));
+        if (shutdown.includesBoot(name, bootId)) {
+            awaitTurn(observer.schedule());
         }
     }
 
     private void awaitTurn(ShutdownSchedule schedule) {
         var shutdown = schedule.shutdown();
         if (schedule.isPowerOffDue(mustOutlastOthers(shutdown))) {
-            handledShutdown = shutdown.beganAt();
             powerOff();
         } else if (!deadlineSavedFor.equals(Optional.of(shutdown))) {
+            mayHaveDeadline = true;
             deadline.save(schedule.untilLatestPowerOff());
             deadlineSavedFor = Optional.of(shutdown);
         }
@@ -110,7 +124,10 @@ final class LocalPowerOff {
     }
 
     private void powerOff() {
-        deadline.clear();
+        if (!nextAttempt.hasPassed()) {
+            return;
+        }
+        nextAttempt = TimeMark.after(POWER_OFF_TIME);
         if (!node.settings().isEnabled("cluster.power-off")) {
             LOG.warn(
                     "cluster shutdown: this machine stays on, because belay.cluster.power-off is false");
@@ -119,7 +136,8 @@ final class LocalPowerOff {
         LOG.warn("cluster shutdown: powering off this machine");
         var result = Tool.run(COMMAND_TIMEOUT, List.of("systemctl", "poweroff", "--no-block"));
         if (!result.isSuccess()) {
-            LOG.error("cannot power off this machine: {}", result.errorMessage());
+            nextAttempt = TimeMark.after(RETRY_INTERVAL);
+            LOG.error("cannot power off this machine; will retry: {}", result.errorMessage());
         }
     }
 }

@@ -1,5 +1,10 @@
 package dev.belay.feature.shutdown;
 
+import dev.belay.decision.shutdown.ShutdownObserver;
+import dev.belay.decision.vm.state.VmState;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.japi.function.Function;
+import org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AuditRecord;
@@ -26,6 +31,7 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
  */
 record ShutdownDriver(NodeContext node, ShutdownClock clock) {
     private static final Duration MODEL_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
 
     /** Lets every node join before the first ones power off. */
     private static final Duration JOIN_TIME = Duration.ofSeconds(3);
@@ -34,26 +40,23 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
         clock.read().filter(_ -> node.reader().isCaughtUp()).ifPresent(this::advance);
     }
 
-    private void advance(ShutdownClock.Reading reading) {
-        var schedule = reading.schedule();
+    private void advance(ShutdownObserver observer) {
+        var schedule = observer.schedule();
         var shutdown = schedule.shutdown();
         if (shutdown.phase() == Phase.NONE || !isInCharge(shutdown)) {
             return;
         }
         if (shutdown.phase() == Phase.STARTING_VMS) {
-            schedule.startOrder(node.reader().vms()).forEach(this::start);
+            schedule.startOrder(node.reader().vms()).forEach(vms -> start(shutdown, vms));
             enter(shutdown, Phase.NONE);
-        } else if (schedule.isPowerBack(node.model()::isReachable, reading.settledFor())) {
+        } else if (schedule.isPowerBack(node.model()::isReachable, observer.settledFor())) {
             enter(shutdown, Phase.STARTING_VMS);
         } else if (shutdown.phase() == Phase.STOPPING_VMS && isStillOnSameBoot(shutdown)) {
             continueStopping(schedule, node.reader().vms());
         }
     }
 
-    /**
-     * The same node stops the VMs and starts them after a cancellation, so these requests stay in
-     * order.
-     */
+    /** The Raft leader takes over only when no participant is left. */
     private boolean isInCharge(ClusterShutdown shutdown) {
         return shutdown.participants().stream()
                 .filter(participant -> !participant.hasReturned())
@@ -69,9 +72,7 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
      * be left alone.
      */
     private boolean isStillOnSameBoot(ClusterShutdown shutdown) {
-        return shutdown.participant(node.settings().self().name())
-                .filter(self -> self.bootId().equals(node.settings().bootId()))
-                .isPresent();
+        return shutdown.includesBoot(node.settings().self().name(), node.settings().bootId());
     }
 
     private void continueStopping(ShutdownSchedule schedule, List<Present> vms) {
@@ -82,24 +83,24 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
         } else if (schedule.areVmsDone(vms) && schedule.elapsed().compareTo(JOIN_TIME) >= 0) {
             enter(shutdown, Phase.POWERING_OFF);
         } else {
-            stop(schedule.vmsToStop(vms), schedule.isKillDue());
+            stop(shutdown, schedule.vmsToStop(vms), schedule.isKillDue());
         }
     }
 
-    private void stop(List<Present> vms, boolean kill) {
+    private void stop(ClusterShutdown shutdown, List<Present> vms, boolean kill) {
         // A stop would otherwise wait for a backup, which can take hours.
         for (var state : vms) {
             state.vm()
                     .jobs()
                     .forEach(job ->
-                            ClusterSharding.get(node.system())
-                                    .entityRefFor(VmEntity.KEY, state.name().value())
+                            entity(state.name())
                                     .tell(
                                             new VmEntity.DeliverInput(
                                                     new VmInput.DiskJobFinished(job))));
         }
         var _ =
                 send(
+                        shutdown,
                         vms.stream()
                                 .filter(state -> kill || ShutdownSchedule.isMeantToRun(state.vm()))
                                 .map(Present::name)
@@ -107,8 +108,16 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
                         new VmInput.Stop(kill));
     }
 
-    private void start(List<VmName> vms) {
-        var started = send(vms, new VmInput.Start());
+    private void start(ClusterShutdown shutdown, List<VmName> vms) {
+        var replies = send(shutdown, vms, new VmInput.Start());
+        if (replies.contains(VmEntity.SHUTDOWN_STEP_NOT_DUE)) {
+            throw new IllegalStateException("a VM's coordinator has not seen the shutdown end");
+        }
+        var started =
+                IntStream.range(0, vms.size())
+                        .filter(i -> replies.get(i) instanceof Reply.Done)
+                        .mapToObj(vms::get)
+                        .toList();
         // A VM waits only for dependencies that its coordinator sees as starting.
         Await.until(
                 MODEL_TIMEOUT,
@@ -119,8 +128,9 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
                                                 && state.vm().shouldRun()));
     }
 
-    /** Returns the VMs that accepted the request, and throws if any did not reply. */
-    private List<VmName> send(List<VmName> vms, VmInput.Request request) {
+    /** Throws if any VM does not reply. */
+    private List<Reply<VmState>> send(
+            ClusterShutdown shutdown, List<VmName> vms, VmInput.Request request) {
         var audit =
                 new AuditRecord(
                         Instant.now(),
@@ -128,11 +138,16 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
                         "",
                         "",
                         WireNames.of(request.getClass()));
-        var replies = vms.stream().map(vm -> node.entities().request(vm, request, audit)).toList();
-        return IntStream.range(0, vms.size())
-                .filter(i -> Await.result(replies.get(i)) instanceof Reply.Done)
-                .mapToObj(vms::get)
-                .toList();
+        Function<ActorRef<Reply<VmState>>, VmEntity.Message> step =
+                replyTo ->
+                        new VmEntity.ShutdownStep(
+                                shutdown.beganAt(), audit, new VmEntity.Request(request, replyTo));
+        var replies = vms.stream().map(vm -> entity(vm).ask(step, REQUEST_TIMEOUT)).toList();
+        return replies.stream().map(Await::result).toList();
+    }
+
+    private EntityRef<VmEntity.Message> entity(VmName vm) {
+        return ClusterSharding.get(node.system()).entityRefFor(VmEntity.KEY, vm.value());
     }
 
     private void enter(ClusterShutdown shutdown, Phase phase) {

@@ -19,10 +19,11 @@ public final class ShutdownFeature {
 
     public static Feature of(NodeContext node) {
         var clock = new ShutdownClock(node);
+        var localPowerOff = new LocalPowerOff(node, clock);
         node.statusSources()
                 .addConcernSource(() -> concerns(node.reader().state(Singletons.SHUTDOWN)));
         return new Feature(
-                api -> resources(api, clock::onRequested),
+                api -> resources(api, localPowerOff::onRequested),
                 new PeriodicTask(
                         "shutdown-vms",
                         "coordinate the cluster shutdown",
@@ -30,7 +31,7 @@ public final class ShutdownFeature {
                 new PeriodicTask(
                         "shutdown-node",
                         "take part in the cluster shutdown",
-                        new LocalPowerOff(node, clock)::poll));
+                        localPowerOff::poll));
     }
 
     public static List<Resource> resources(ApiContext api, Consumer<Instant> onRequested) {
@@ -46,7 +47,7 @@ public final class ShutdownFeature {
                                 shutdown.hasAnyNodeReturned()
                                         ? "The cluster is waiting for its nodes after a shutdown"
                                         : "The cluster is shutting down",
-                                "Nodes that are reported as down meanwhile need no repair. %s will start again when they have rebooted."
+                                "Nodes that are reported as down meanwhile need no repair. When the nodes have booted, %s will start again."
                                         .formatted(Phrases.count(shutdown.vms().size(), "VM")),
                                 "To start them now: belay cluster shutdown --cancel"))
                 : List.of();

@@ -58,7 +58,7 @@ record ShutdownResource(ApiContext api, Consumer<Instant> onRequested) implement
         return submit(
                 request,
                 "shut down the cluster",
-                new ClusterShutdown.BeginShutdown(Duration.ofSeconds(seconds)));
+                api.state(Singletons.SHUTDOWN).beginRequest(Duration.ofSeconds(seconds)));
     }
 
     private HttpResponse cancel(HttpRequest request) {

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.vm.VmEntity;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.capacity.CapacityPolicy;
@@ -67,5 +68,6 @@ final class ClusterFeatureTypes {
                 "cluster.ShutdownShortened/1",
                 ClusterShutdown.ShutdownShortened.class,
                 since(4));
+        registry.message(968, "vm.ShutdownStep", VmEntity.ShutdownStep.class, since(4));
     }
 }
