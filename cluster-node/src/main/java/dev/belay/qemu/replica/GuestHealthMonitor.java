@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.decision.replica.WatchdogHealth;
 import dev.belay.decision.replica.GuestHealth;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
@@ -21,13 +22,6 @@ import org.slf4j.LoggerFactory;
 public final class GuestHealthMonitor {
     private static final Logger log = LoggerFactory.getLogger(GuestHealthMonitor.class);
 
-    /** QEMU disables the device when it expires. */
-    private static final String EXCUSED_EXPIRY =
-            "the watchdog device expired around a pause, migration, backup or fault of the server, so the VM is not restarted. Check the guest; the device stays off until it reboots";
-
-    /** Guests are paused while the node process hangs. */
-    private static final Duration MAX_PROBE_GAP = Duration.ofSeconds(10);
-
     private static final Set<String> RUNNING_STATES = Set.of("running", "colo");
 
     private final Replica replica;
@@ -39,12 +33,7 @@ public final class GuestHealthMonitor {
     private Optional<String> target = Optional.empty();
     private TimeMark lastProbe = TimeMark.now();
 
-    /**
-     * A guest's timers can stall for a while after a pause. What happened before this monitor
-     * existed is unknown.
-     */
-    private Optional<TimeMark> lastExcuse = Optional.of(TimeMark.now());
-
+    private WatchdogHealth watchdog = WatchdogHealth.UNPROVEN;
     private boolean hasNewExpiry;
     private boolean hasNewReset;
     private Optional<String> expiry = Optional.empty();
@@ -54,7 +43,7 @@ public final class GuestHealthMonitor {
     }
 
     public synchronized void onColdStart() {
-        lastExcuse = Optional.empty();
+        watchdog = WatchdogHealth.STARTED;
         onBoot();
         target = replica.spec().healthCheck().map(HealthCheck::target);
         lastProbe = TimeMark.now();
@@ -74,6 +63,7 @@ public final class GuestHealthMonitor {
             onBoot();
             hasNewExpiry = false;
             hasNewReset = true;
+            watchdog = watchdog.with(WatchdogHealth.Verdict.NONE);
             expiry = Optional.empty();
         }
     }
@@ -103,7 +93,7 @@ public final class GuestHealthMonitor {
             target = newTarget;
             health = GuestHealth.UNPROVEN;
             lastProbe = TimeMark.now();
-            lastExcuse = Optional.of(lastProbe);
+            watchdog = WatchdogHealth.UNPROVEN;
         }
     }
 
@@ -156,36 +146,24 @@ public final class GuestHealthMonitor {
         }
     }
 
-    /** The verdict is kept in a file, because QEMU reports an expiry only once. */
+    /** An expiry is recorded in a file, because QEMU reports it only once. */
     private synchronized void updateExpiry(HealthCheck check, boolean isExcused) {
-        if (isExcused || lastProbe.isOlderThan(MAX_PROBE_GAP)) {
-            lastExcuse = Optional.of(TimeMark.now());
-        }
+        watchdog = watchdog.after(check, hasNewExpiry, isExcused, lastProbe.elapsed());
         lastProbe = TimeMark.now();
-        boolean wasExcused =
-                lastExcuse
-                        .filter(time ->
-                                !time.isOlderThan(Duration.ofSeconds(check.timeoutSeconds())))
-                        .isPresent();
-        var file = replica.files().healthVerdict();
+        var file = replica.files().watchdogExpiryMarker();
         try {
             if (hasNewExpiry) {
-                expiry =
-                        Optional.of(
-                                wasExcused
-                                        ? EXCUSED_EXPIRY
-                                        : check.describeHang(
-                                                "the guest stopped resetting its timer"));
-                Files.writeString(file, expiry.get());
+                Files.writeString(file, "");
             } else if (hasNewReset) {
                 Files.deleteIfExists(file);
-            } else if (expiry.isEmpty() && Files.exists(file)) {
-                expiry = Optional.of(Files.readString(file)).filter(text -> !text.isEmpty());
+            } else if (watchdog.verdict() == WatchdogHealth.Verdict.NONE && Files.exists(file)) {
+                watchdog = watchdog.with(WatchdogHealth.Verdict.OUTDATED);
             }
             hasNewReset = false;
         } catch (IOException e) {
             log.warn("{}: cannot update {}", replica.replicaId(), file, e);
         }
         hasNewExpiry = false;
+        expiry = watchdog.problem(check);
     }
 }

@@ -286,7 +286,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /** Exists from the expiry of the watchdog device until the guest reboots. */
-    public Path healthVerdict() {
+    public Path watchdogExpiryMarker() {
         return dir.resolve("health");
     }
 }

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 public final class HealthRestarts {
     /**
      * A report may have been delayed while the guest recovered. Delayed reports arrive together, so
-     * one that comes this much later is current.
+     * the report of its recovery would come within this time.
      */
     private static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(2);
 
