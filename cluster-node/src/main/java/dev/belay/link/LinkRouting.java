@@ -1,5 +1,6 @@
 package dev.belay.link;
 
+import dev.belay.tunnel.Tunnel;
 import java.util.Optional;
 import dev.belay.tunnel.NftTables;
 import dev.belay.tunnel.SystemTools;
@@ -72,7 +73,7 @@ record LinkRouting(SystemTools tools, int probePort, int tunnelPort) {
                         "table inet %1$s { chain out { type route hook output priority -150; udp sport %2$d udp dport %2$d meta skuid 0 meta mark set %3$d; }; }\n"
                                 .formatted(NFT_TABLE, tunnelPort, TABLE),
                         List.of("nft", "-f", "-"));
-        return result.ok()
+        return result.ok() || !Tunnel.isInUserspace()
                 ? Optional.empty()
                 : Optional.of(
                         "Traffic that wireguard-go encrypts may stay on a failed link, because nft failed: %s."

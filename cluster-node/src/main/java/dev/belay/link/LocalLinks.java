@@ -114,15 +114,12 @@ public final class LocalLinks {
         if (!areLinksKnown) {
             return;
         }
+        // Save first, or a restart could remove routes that are in use.
+        var saveProblem = save();
         try {
-            // Save first, or a restart could remove routes in use. A full disk must not keep the
-            // links from working.
-            try {
-                save();
-            } finally {
-                apply(currentPlan());
-            }
-            problem = readStatus();
+            apply(currentPlan());
+            var statusProblem = readStatus();
+            problem = saveProblem.orElse(statusProblem);
         } catch (IOException e) {
             if (problem.isEmpty()) {
                 LOG.error("cannot set up the cluster links; will retry: {}", e.getMessage());
@@ -132,10 +129,17 @@ public final class LocalLinks {
         }
     }
 
-    private void save() throws IOException {
-        if (!savedLinks.equals(Optional.of(links))) {
-            SavedLinks.write(savedFile, links);
-            savedLinks = Optional.of(links);
+    /** Returns any problem, because a full disk must not keep the links from working. */
+    private Optional<String> save() {
+        try {
+            if (!savedLinks.equals(Optional.of(links))) {
+                SavedLinks.write(savedFile, links);
+                savedLinks = Optional.of(links);
+            }
+            return Optional.empty();
+        } catch (IOException e) {
+            return Optional.of(
+                    "Cannot save the links for the next boot: %s.".formatted(e.getMessage()));
         }
     }
 
@@ -211,7 +215,7 @@ public final class LocalLinks {
                             LOG.info("traffic to {} uses the link {}", path.to(), path.link()));
             paths = newPaths;
             return LocalNics.findCrossedLink(nics, LinkProber.parseReceivingDevices(status.get()))
-                    .or(() -> routingProblem)
+                    .or(() -> routingProblem.filter(_ -> !plan.equals(LinkPlan.NONE)))
                     .orElse("");
         }
         if (++unansweredQueries % MAX_UNANSWERED_QUERIES == 0) {

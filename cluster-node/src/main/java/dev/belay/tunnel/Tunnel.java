@@ -211,6 +211,11 @@ public final class Tunnel {
         }
     }
 
+    /** Returns whether wireguard-go provides this machine's tunnel device. */
+    public static boolean isInUserspace() {
+        return Files.exists(Path.of("/sys/class/net", TunnelDevice.NAME, "tun_flags"));
+    }
+
     private void updateFirewall() {
         if (plan.portsClosed() && !plan.isBootstrap()) {
             firewall.closePorts();
