@@ -242,6 +242,7 @@ paths:
       summary: Reboot a VM
       parameters:
         - {name: kill, in: query, description: Reset the VM without a clean shutdown, schema: {type: boolean, default: false}}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}

@@ -304,11 +304,12 @@ public final class VmCommand extends ApiCommand {
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
                     boolean kill,
+            @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
             var response =
                     session.client()
-                            .sendWithoutBody("POST", ApiPaths.vm(name) + "/reboot?kill=" + kill);
+                            .sendWithoutBody("POST", override.addTo(ApiPaths.vm(name) + "/reboot?kill=" + kill));
             VmOutput.printStatus(
                     session,
                     waitOptions.awaitStateAfterShutdown(

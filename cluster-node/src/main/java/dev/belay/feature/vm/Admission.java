@@ -182,10 +182,10 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
         return shortfall
                 .failedServer()
                 .map(server ->
-                        "If %s failed, %s would stay down, because %d MiB of memory are missing."
+                        "If %s failed, %s would stay down, because it would lack %d MiB of memory."
                                 .formatted(server, vm, shortfall.missingMiB()))
                 .orElse(
-                        "No server has room for %s, because %d MiB of memory are missing."
+                        "No server has room for %s, which lacks %d MiB of memory."
                                 .formatted(vm, shortfall.missingMiB()));
     }
 }
