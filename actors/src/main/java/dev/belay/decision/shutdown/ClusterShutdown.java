@@ -58,9 +58,9 @@ public record ClusterShutdown(
      */
     public record BeginShutdown(Duration within, Optional<Instant> lastEnded) implements Input {}
 
-    public record CancelShutdown() implements Input {}
+    /** This input and those below name their shutdown, so that a late one cannot affect the next. */
+    public record CancelShutdown(Instant beganAt) implements Input {}
 
-    /** The inputs below name their shutdown, so that a late one cannot affect the next. */
     public record RememberVms(Instant beganAt, List<VmName> vms) implements Input {
         public RememberVms {
             vms = List.copyOf(vms);
@@ -106,7 +106,7 @@ public record ClusterShutdown(
     }
 
     /** Power can fail again before the VMs have started, so one returned node is enough. */
-    private boolean isOver() {
+    public boolean isOver() {
         return !keepsVmsStopped() || hasAnyNodeReturned();
     }
 
@@ -124,16 +124,14 @@ public record ClusterShutdown(
 
     public Decision<Event, Void> decide(Instant at, Input input) {
         return switch (input) {
-            case BeginShutdown(var limit, var lastEnded) when isOver() ->
-                    lastEnded.equals(Optional.of(beganAt))
-                            ? Decision.accepted(new ShutdownBegan(at, limit))
-                            : Decision.conflict(
-                                    "A shutdown has ended since this request was sent. To begin another, repeat the request.");
+            case BeginShutdown(var limit, var lastEnded)
+                    when isOver() && lastEnded.equals(Optional.of(beganAt)) ->
+                    Decision.accepted(new ShutdownBegan(at, limit));
             case BeginShutdown(var limit, _)
-                    when !at.isBefore(beganAt) && at.plus(limit).isBefore(beganAt.plus(within)) ->
+                    when !isOver() && !at.isBefore(beganAt) && at.plus(limit).isBefore(beganAt.plus(within)) ->
                     Decision.accepted(
                             new ShutdownShortened(at, Duration.between(beganAt, at.plus(limit))));
-            case CancelShutdown _ when keepsVmsStopped() ->
+            case CancelShutdown(var id) when id.equals(beganAt) && keepsVmsStopped() ->
                     Decision.accepted(new ShutdownAdvanced(at, Phase.STARTING_VMS));
             case RememberVms(var id, var names)
                     when id.equals(beganAt)

@@ -109,22 +109,28 @@ class ShutdownScheduleTest {
         var canceled =
                 after(
                         BEGUN,
-                        new ClusterShutdown.CancelShutdown(),
+                        new ClusterShutdown.CancelShutdown(NOW),
                         new ClusterShutdown.AdvanceShutdown(NOW, Phase.POWERING_OFF));
         assertThat(at(canceled, 260).isPowerOffDue(false)).isFalse();
     }
 
     @Test
     void onlyARequestMadeAfterTheCancellationBeginsAnotherShutdown() {
-        var canceled = after(BEGUN, new ClusterShutdown.CancelShutdown());
+        var canceled = after(BEGUN, new ClusterShutdown.CancelShutdown(NOW));
         var ended = after(canceled, new ClusterShutdown.AdvanceShutdown(NOW, Phase.NONE));
         for (var state : List.of(canceled, ended)) {
             for (var earlier : List.of(ClusterShutdown.NONE, BEGUN)) {
                 assertThat(state.decide(NOW, earlier.beginRequest(WITHIN)))
-                        .isInstanceOf(Decision.Rejected.class);
+                        .isInstanceOf(Decision.Ignored.class);
             }
             assertThat(after(state, state.beginRequest(WITHIN)).keepsVmsStopped()).isTrue();
         }
+    }
+
+    @Test
+    void lateCancellationDoesNotEndTheNextShutdown() {
+        assertThat(after(BEGUN, new ClusterShutdown.CancelShutdown(NOW.minusSeconds(60))))
+                .isEqualTo(BEGUN);
     }
 
     @Test

@@ -1,5 +1,8 @@
 package dev.belay.feature.shutdown;
 
+import java.util.ArrayList;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import dev.belay.decision.shutdown.ShutdownObserver;
 import dev.belay.decision.vm.state.VmState;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -30,6 +33,7 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
  * any other can continue.
  */
 record ShutdownDriver(NodeContext node, ShutdownClock clock) {
+    private static final Logger LOG = LoggerFactory.getLogger(ShutdownDriver.class);
     private static final Duration MODEL_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
 
@@ -113,11 +117,14 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
         if (replies.contains(VmEntity.SHUTDOWN_STEP_NOT_DUE)) {
             throw new IllegalStateException("a VM's coordinator has not seen the shutdown end");
         }
-        var started =
-                IntStream.range(0, vms.size())
-                        .filter(i -> replies.get(i) instanceof Reply.Done)
-                        .mapToObj(vms::get)
-                        .toList();
+        var started = new ArrayList<VmName>();
+        for (int i = 0; i < vms.size(); i++) {
+            if (replies.get(i) instanceof Reply.Refused<VmState>(_, var reason)) {
+                LOG.error("cannot start {} after the cluster shutdown: {}", vms.get(i), reason);
+            } else {
+                started.add(vms.get(i));
+            }
+        }
         // A VM waits only for dependencies that its coordinator sees as starting.
         Await.until(
                 MODEL_TIMEOUT,

@@ -1,5 +1,8 @@
 package dev.belay.feature.shutdown;
 
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.VmState;
@@ -55,30 +58,45 @@ record ShutdownResource(ApiContext api, Consumer<Instant> onRequested) implement
                 QueryParameters.parseAndValidate(request, "withinSeconds")
                         .number("withinSeconds", MIN_SECONDS, MAX_SECONDS)
                         .orElse(DEFAULT_SECONDS);
-        return submit(
-                request,
-                "shut down the cluster",
-                api.state(Singletons.SHUTDOWN).beginRequest(Duration.ofSeconds(seconds)));
-    }
-
-    private HttpResponse cancel(HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
-        return submit(request, "cancel the shutdown", new ClusterShutdown.CancelShutdown());
-    }
-
-    private HttpResponse submit(
-            HttpRequest request, String description, ClusterShutdown.Input input) {
-        var shutdown = api.submit(request, description, Singletons.SHUTDOWN, input);
+        var shutdown =
+                submit(
+                        request,
+                        "shut down the cluster",
+                        state -> state.beginRequest(Duration.ofSeconds(seconds)),
+                        ClusterShutdown::isOver);
         onRequested.accept(shutdown.beganAt());
         // A client that polls next must not mistake the earlier state for a cancellation.
         HandlerGroup.pollUntil(
                 api.limits().requestTimeout(),
-                () ->
-                        !shutdown.keepsVmsStopped()
-                                || api.state(Singletons.SHUTDOWN)
-                                        .beganAt()
-                                        .equals(shutdown.beganAt()));
+                () -> api.state(Singletons.SHUTDOWN).beganAt().equals(shutdown.beganAt()));
         return Responses.json(200, toView(shutdown));
+    }
+
+    private HttpResponse cancel(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return Responses.json(
+                200,
+                toView(
+                        submit(
+                                request,
+                                "cancel the shutdown",
+                                state -> new ClusterShutdown.CancelShutdown(state.beganAt()),
+                                ClusterShutdown::keepsVmsStopped)));
+    }
+
+    /**
+     * An input is ignored if this node's copy of the state was outdated. It is then built again
+     * from the state in the reply.
+     */
+    private ClusterShutdown submit(
+            HttpRequest request,
+            String description,
+            Function<ClusterShutdown, ClusterShutdown.Input> input,
+            Predicate<ClusterShutdown> wasIgnored) {
+        UnaryOperator<ClusterShutdown> send =
+                state -> api.submit(request, description, Singletons.SHUTDOWN, input.apply(state));
+        var shutdown = send.apply(api.state(Singletons.SHUTDOWN));
+        return wasIgnored.test(shutdown) ? send.apply(shutdown) : shutdown;
     }
 
     private ShutdownView toView(ClusterShutdown shutdown) {
