@@ -1,12 +1,12 @@
 package dev.belay.link;
 
-import dev.belay.tunnel.Tunnel;
-import java.util.Optional;
 import dev.belay.tunnel.NftTables;
 import dev.belay.tunnel.SystemTools;
+import dev.belay.tunnel.Tunnel;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 

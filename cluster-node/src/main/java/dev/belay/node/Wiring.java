@@ -1,6 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.decision.shutdown.ClusterShutdown;
 import static java.util.stream.Collectors.groupingBy;
 
 import dev.belay.cluster.ClusterModel;
@@ -13,6 +12,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.placement.FailoverCandidates;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.state.ReplicaIds;

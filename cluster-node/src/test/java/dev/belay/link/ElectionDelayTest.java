@@ -1,9 +1,9 @@
 package dev.belay.link;
 
-import dev.belay.os.TimeMark;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 

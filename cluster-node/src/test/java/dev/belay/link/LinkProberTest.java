@@ -17,7 +17,10 @@ class LinkProberTest {
                     "10.0.0.1",
                     List.of(
                             new LinkPlan.PeerRoute(
-                                    new ServerName("bravo"), "10.0.0.2", "10.1.0.0/24", "10.1.0.2")));
+                                    new ServerName("bravo"),
+                                    "10.0.0.2",
+                                    "10.1.0.0/24",
+                                    "10.1.0.2")));
 
     private static List<LinkPath> parse(String status) {
         return LinkProber.parseStatus(status, new ServerName("alpha"), PLAN);
@@ -51,7 +54,8 @@ class LinkProberTest {
                     String.valueOf("09-. x\n".charAt(random.nextInt(7)))
                             .repeat(1 + random.nextInt(25)));
             assertThat(parse(damaged + line).getLast())
-                    .isEqualTo(new LinkPath("alpha", "bravo", "10.1.0.0/24", State.UP, true, 0, 80));
+                    .isEqualTo(
+                            new LinkPath("alpha", "bravo", "10.1.0.0/24", State.UP, true, 0, 80));
             assertThat(LinkProber.parseReceivingDevices(damaged + line)).containsKey("10.1.0.2");
         }
     }

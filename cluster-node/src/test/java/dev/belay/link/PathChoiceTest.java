@@ -18,7 +18,14 @@ class PathChoiceTest {
     @Test
     void passesItsTestProgram(@TempDir Path directory) {
         var program = directory.resolve("path-test").toString();
-        run("gcc", "-I", SOURCES, "-o", program, SOURCES + "/path.c", "src/test/resources/path-test.c");
+        run(
+                "gcc",
+                "-I",
+                SOURCES,
+                "-o",
+                program,
+                SOURCES + "/path.c",
+                "src/test/resources/path-test.c");
         run(program);
     }
 

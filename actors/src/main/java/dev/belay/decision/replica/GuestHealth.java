@@ -72,7 +72,8 @@ public record GuestHealth(Phase phase, Duration failingFor, Optional<String> pro
         return new GuestHealth(
                 phase,
                 total,
-                problem.map(_ -> check.describeDoubt("it failed earlier, and has not passed since")));
+                problem.map(
+                        _ -> check.describeDoubt("it failed earlier, and has not passed since")));
     }
 
     private String describe(HealthCheck check, Failed failure) {

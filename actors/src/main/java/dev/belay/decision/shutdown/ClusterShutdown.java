@@ -58,7 +58,9 @@ public record ClusterShutdown(
      */
     public record BeginShutdown(Duration within, Optional<Instant> lastEnded) implements Input {}
 
-    /** This input and those below name their shutdown, so that a late one cannot affect the next. */
+    /**
+     * This input and those below name their shutdown, so that a late one cannot affect the next.
+     */
     public record CancelShutdown(Instant beganAt) implements Input {}
 
     public record RememberVms(Instant beganAt, List<VmName> vms) implements Input {
@@ -128,7 +130,9 @@ public record ClusterShutdown(
                     when isOver() && lastEnded.equals(Optional.of(beganAt)) ->
                     Decision.accepted(new ShutdownBegan(at, limit));
             case BeginShutdown(var limit, _)
-                    when !isOver() && !at.isBefore(beganAt) && at.plus(limit).isBefore(beganAt.plus(within)) ->
+                    when !isOver()
+                            && !at.isBefore(beganAt)
+                            && at.plus(limit).isBefore(beganAt.plus(within)) ->
                     Decision.accepted(
                             new ShutdownShortened(at, Duration.between(beganAt, at.plus(limit))));
             case CancelShutdown(var id) when id.equals(beganAt) && keepsVmsStopped() ->

@@ -8,12 +8,10 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import dev.belay.os.Tool;
 import dev.belay.spec.SpecFields;
-import java.io.Console;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.util.List;
-import java.util.Optional;
 
 /** Lets the user change a VM's specification in their editor. */
 final class SpecEditor {

@@ -1,10 +1,10 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.common.Session;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.common.Session;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -117,10 +117,7 @@ final class VmChangeCommand extends VmSubcommand {
             return run(session ->
                     AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
         }
-        if (name.isPresent()
-                && specFile.isEmpty()
-                && fields.isEmpty()
-                && Session.hasTerminal()) {
+        if (name.isPresent() && specFile.isEmpty() && fields.isEmpty() && Session.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get(), override));
         }
         if (specFile.isPresent() == !fields.isEmpty() || (specFile.isEmpty() && name.isEmpty())) {

@@ -309,7 +309,9 @@ public final class VmCommand extends ApiCommand {
         return connection.run(session -> {
             var response =
                     session.client()
-                            .sendWithoutBody("POST", override.addTo(ApiPaths.vm(name) + "/reboot?kill=" + kill));
+                            .sendWithoutBody(
+                                    "POST",
+                                    override.addTo(ApiPaths.vm(name) + "/reboot?kill=" + kill));
             VmOutput.printStatus(
                     session,
                     waitOptions.awaitStateAfterShutdown(

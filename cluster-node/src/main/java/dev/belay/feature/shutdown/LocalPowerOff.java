@@ -1,15 +1,15 @@
 package dev.belay.feature.shutdown;
 
-import dev.belay.os.TimeMark;
-import dev.belay.decision.shutdown.ShutdownObserver;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.shutdown.ClusterShutdown.Participant;
+import dev.belay.decision.shutdown.ShutdownObserver;
 import dev.belay.decision.shutdown.ShutdownSchedule;
 import dev.belay.feature.NodeContext;
 import dev.belay.model.ServerName;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import java.time.Duration;
 import java.time.Instant;
@@ -74,10 +74,7 @@ final class LocalPowerOff {
         var name = node.settings().self().name();
         var bootId = node.settings().bootId();
         observer.dueReport(
-                        name,
-                        bootId,
-                        requestedHere.equals(shutdown.beganAt()),
-                        isReadyForVms(name))
+                        name, bootId, requestedHere.equals(shutdown.beganAt()), isReadyForVms(name))
                 .ifPresent(participant -> report(shutdown, participant));
         if (shutdown.includesBoot(name, bootId)) {
             awaitTurn(observer.schedule());

@@ -1,19 +1,13 @@
 package dev.belay.feature.shutdown;
 
-import java.util.ArrayList;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import dev.belay.decision.shutdown.ShutdownObserver;
-import dev.belay.decision.vm.state.VmState;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.japi.function.Function;
-import org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.shutdown.ClusterShutdown.Phase;
+import dev.belay.decision.shutdown.ShutdownObserver;
 import dev.belay.decision.shutdown.ShutdownSchedule;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
@@ -23,10 +17,15 @@ import dev.belay.os.Await;
 import dev.belay.vm.VmEntity;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.IntStream;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
+import org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef;
+import org.apache.pekko.japi.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Stops and later starts the VMs of a cluster shutdown. It acts on one node, and keeps no state, so

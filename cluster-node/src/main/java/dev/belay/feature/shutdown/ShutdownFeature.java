@@ -29,9 +29,7 @@ public final class ShutdownFeature {
                         "coordinate the cluster shutdown",
                         new ShutdownDriver(node, clock)::poll),
                 new PeriodicTask(
-                        "shutdown-node",
-                        "take part in the cluster shutdown",
-                        localPowerOff::poll));
+                        "shutdown-node", "take part in the cluster shutdown", localPowerOff::poll));
     }
 
     public static List<Resource> resources(ApiContext api, Consumer<Instant> onRequested) {

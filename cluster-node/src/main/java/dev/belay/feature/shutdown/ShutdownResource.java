@@ -1,8 +1,5 @@
 package dev.belay.feature.shutdown;
 
-import java.util.function.Function;
-import java.util.function.Predicate;
-import java.util.function.UnaryOperator;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.vm.state.VmState;
@@ -18,6 +15,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Problem;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.Singletons;
@@ -16,6 +15,7 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
+import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.model.DesiredState;

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Problem;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
@@ -16,6 +15,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
+import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;

@@ -350,7 +350,9 @@ public final class VmResource {
 
     private HttpResponse reboot(String name, HttpRequest request) {
         var vm = parseName(name);
-        boolean kill = QueryParameters.parseAndValidate(request, "kill", Admission.OVERRIDE_PARAMETER).flag("kill", false);
+        boolean kill =
+                QueryParameters.parseAndValidate(request, "kill", Admission.OVERRIDE_PARAMETER)
+                        .flag("kill", false);
         // Rebooting a VM that is shutting down amounts to starting it.
         var current = requireVm(vm);
         if (!current.vm().shouldRun() && !(current instanceof VmState.Stopped)) {

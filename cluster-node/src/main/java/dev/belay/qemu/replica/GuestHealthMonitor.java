@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.decision.replica.WatchdogHealth;
 import dev.belay.decision.replica.GuestHealth;
+import dev.belay.decision.replica.WatchdogHealth;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
@@ -10,7 +10,6 @@ import dev.belay.qemu.guest.GuestProbes;
 import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -1,12 +1,12 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.vm.VmEntity;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.model.spec.HealthCheck;
+import dev.belay.vm.VmEntity;
 
 /** Registers the Kryo types of cluster-wide features, with the class IDs 940 to 979. */
 final class ClusterFeatureTypes {
