@@ -152,6 +152,19 @@ public record LinkSurvey(
         return warnings;
     }
 
+    /** Returns whether some paths lack a result, as they do for a few seconds after a change. */
+    public boolean isStillProbing() {
+        return paths().stream()
+                .collect(Collectors.groupingBy(path -> List.of(path.pair(), path.link())))
+                .values()
+                .stream()
+                .anyMatch(directions ->
+                        directions.size() < 2
+                                || directions.stream()
+                                        .anyMatch(
+                                                path -> path.state() == LinkReport.State.UNKNOWN));
+    }
+
     public Optional<String> refusalToRemove(String link) {
         if (link.equals(ClusterLinks.MAIN)
                 || reports.stream()
@@ -191,8 +204,8 @@ public record LinkSurvey(
                 .filter(pair -> mayDependOn(link, pathsByPair.getOrDefault(pair, List.of())))
                 .findFirst()
                 .map(pair ->
-                        "%s is the last working link between %s. Repair or add another link first."
-                                .formatted(link, pair));
+                        "%s %s the last working link between %s. Repair or add another link first."
+                                .formatted(link, isStillProbing() ? "may be" : "is", pair));
     }
 
     /**

@@ -125,6 +125,14 @@ class LinkSurveyTest {
     }
 
     @Test
+    void probingIsCompleteOnceBothDirectionsHaveAResult() {
+        assertThat(survey(WITH_CABLE, State.DOWN, State.UP).isStillProbing()).isFalse();
+        assertThat(survey(WITH_CABLE, State.UNKNOWN, State.UP).isStillProbing()).isTrue();
+        var fromAlpha = paths("alpha", "beta", State.UP, State.UP);
+        assertThat(survey(WITH_CABLE, fromAlpha, List.of()).isStillProbing()).isTrue();
+    }
+
+    @Test
     void secondOfTwoSimultaneousRemovalsIsRefused() {
         var other = new ClusterLinks.Link("10.2.0.0/24", false, List.of());
         var both = WITH_CABLE.apply(new ClusterLinks.LinkSaved(NOW, other));

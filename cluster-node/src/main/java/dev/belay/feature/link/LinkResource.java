@@ -1,5 +1,8 @@
 package dev.belay.feature.link;
 
+import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import java.time.Duration;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.Singletons;
@@ -25,6 +28,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /** Serves {@code /cluster/links}. */
 record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 4;
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+    private static final long POLL_MILLIS = 250;
 
     record LinksView(
             List<ClusterLinks.Link> links,
@@ -79,7 +84,7 @@ record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Res
                 query.text("subnet")
                         .filter(ClusterLinks.MAIN::equals)
                         .orElseGet(() -> parseSubnet(query).toString());
-        var survey = HandlerGroup.callBlocking(surveys);
+        var survey = HandlerGroup.callBlocking(this::awaitProbes);
         refuseIfPresent(survey.refusalToRemove(name));
         var links =
                 api.submit(
@@ -88,6 +93,15 @@ record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Res
                         Singletons.LINKS,
                         new ClusterLinks.RemoveLink(name, survey.configured()));
         return Responses.json(200, toView(survey, links, List.of()));
+    }
+
+    private LinkSurvey awaitProbes() {
+        var deadline = TimeMark.after(PROBE_TIMEOUT);
+        var survey = surveys.get();
+        while (survey.isStillProbing() && !deadline.hasPassed() && Await.sleepMillis(POLL_MILLIS)) {
+            survey = surveys.get();
+        }
+        return survey;
     }
 
     private static LinksView toView(LinkSurvey survey, ClusterLinks links, List<String> warnings) {
