@@ -72,7 +72,7 @@ class ClusterShutdownTest {
     }
 
     private static List<String> startsAndStops() throws IOException {
-        return Pattern.compile("vm (db|web) +(StopBegan|VmStopped|VmStarted) ")
+        return Pattern.compile("vm (db|web) +(StopBegan|ReplicaEnded|VmStarted) ")
                 .matcher(cluster.belay("events"))
                 .results()
                 .map(event -> event.group(2) + " " + event.group(1))
@@ -110,9 +110,9 @@ class ClusterShutdownTest {
         assertThat(startsAndStops())
                 .endsWith(
                         "StopBegan web",
-                        "VmStopped web",
+                        "ReplicaEnded web",
                         "StopBegan db",
-                        "VmStopped db",
+                        "ReplicaEnded db",
                         "VmStarted db",
                         "VmStarted web");
     }
