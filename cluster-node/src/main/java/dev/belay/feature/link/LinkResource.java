@@ -1,8 +1,5 @@
 package dev.belay.feature.link;
 
-import dev.belay.os.Await;
-import dev.belay.os.TimeMark;
-import java.time.Duration;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.Singletons;
@@ -18,6 +15,9 @@ import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.model.spec.NicSpec;
+import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
