@@ -15,7 +15,7 @@ class WatchdogHealthTest {
     /** Each character is a probe: quiet (.), excused (e), late (l) or with an expiry (x). */
     private static String problem(WatchdogHealth start, String probes) {
         var health = start;
-        for (char probe : probes.toCharArray()) {
+        for (int probe : probes.chars().toArray()) {
             health =
                     health.after(
                             CHECK,

@@ -24,7 +24,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * rotates their keys.
  */
 record EncryptionResource(ApiContext api) implements Resource {
-    private static final String PATH = "/api/v1/cluster/encryption";
     private static final String LOST_KEY_PARAMETER = "lostKey";
 
     /**
