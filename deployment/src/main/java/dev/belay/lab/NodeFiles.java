@@ -5,11 +5,11 @@ import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toMap;
 
 import dev.belay.lab.LabPlan.Role;
+import dev.belay.os.ClassPath;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.net.URISyntaxException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
@@ -130,21 +130,11 @@ record NodeFiles(Path directory) {
     }
 
     private static Path defaultJarDirectory() {
-        try {
-            var source =
-                    Path.of(
-                            NodeFiles.class
-                                    .getProtectionDomain()
-                                    .getCodeSource()
-                                    .getLocation()
-                                    .toURI());
-            // A directory of classes indicates a source build, whose jars are in target/lib.
-            return Files.isDirectory(source)
-                    ? source.resolve("../../../target/lib")
-                    : source.resolveSibling(".");
-        } catch (URISyntaxException e) {
-            throw new IllegalStateException(e);
-        }
+        var source = ClassPath.entryOf(NodeFiles.class);
+        // A directory of classes indicates a source build, whose jars are in target/lib.
+        return Files.isDirectory(source)
+                ? source.resolve("../../../target/lib")
+                : source.resolveSibling(".");
     }
 
     Path logFile() {

@@ -1,6 +1,6 @@
 package dev.belay.qemu.relay;
 
-import java.net.URI;
+import dev.belay.os.ClassPath;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -47,8 +47,7 @@ public record RelayOptions(
         var words = new ArrayList<Object>();
         words.add(Path.of(System.getProperty("java.home"), "bin", "java"));
         words.addAll(JVM_OPTIONS);
-        var location = Relay.class.getProtectionDomain().getCodeSource().getLocation();
-        Collections.addAll(words, "-cp", Path.of(URI.create(location.toString())));
+        Collections.addAll(words, "-cp", ClassPath.entryOf(Relay.class));
         Collections.addAll(words, Relay.class.getName(), files.directory() + "/", qemuPid);
         Collections.addAll(
                 words, primaryHasRewriter, firstInterval.toMillis(), interval.toMillis());
