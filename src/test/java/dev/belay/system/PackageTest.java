@@ -148,6 +148,8 @@ class PackageTest {
                         chmod 755 /usr/local/bin/systemctl
                         export PATH=/usr/local/bin:$PATH BELAY_PREFLIGHT=trust    # starts no preflight VM
                         cp /etc/belay/belay.conf.example /etc/belay/belay.conf
+                        # While it tests KVM, release 0.3.0 refuses to create a VM.
+                        echo 'belay.qemu.accel = tcg' >>/etc/belay/belay.conf
                         /usr/lib/belay/make-token
                         while true; do
                           $(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/belay-node.service) >>/root/node.log 2>&1 &

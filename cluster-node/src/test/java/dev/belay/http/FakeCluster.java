@@ -180,6 +180,10 @@ public final class FakeCluster
     public volatile String rejectedVm = "";
 
     public volatile List<String> eligibilityWarnings = List.of();
+
+    /** An eligibility check with a shorter timeout gets no reply. */
+    public volatile Duration eligibilityCheckTime = Duration.ZERO;
+
     volatile Optional<RuntimeException> vmRequestFailure = Optional.empty();
     public volatile boolean isUnresponsive;
 
@@ -977,7 +981,8 @@ public final class FakeCluster
         boolean isAlpha = server.equals(ALPHA);
         Object reply =
                 switch (query.apply(null)) {
-                    case ServerQueryHandler.CheckEligibility(var spec, _) ->
+                    case ServerQueryHandler.CheckEligibility(var spec, _)
+                            when timeout.compareTo(eligibilityCheckTime) >= 0 ->
                             new EligibilityReport(
                                     eligibilityProblems.get(server),
                                     eligibilityWarnings,

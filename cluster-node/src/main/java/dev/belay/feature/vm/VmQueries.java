@@ -33,6 +33,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * Queries the servers for VM information that is not part of the replicated cluster state. Every
@@ -52,6 +53,10 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
 
     private static final Duration CONSOLE_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(8);
+
+    /** After a boot, a server answers only once it has tested KVM with a guest. */
+    private static final Duration FIRST_CHECK_TIMEOUT = Duration.ofSeconds(12);
+
     static final EligibilityReport NO_RESPONSE =
             new EligibilityReport(
                     List.of(
@@ -67,12 +72,17 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     /** Returns each reachable server's report on whether it can run the specified VM. */
     Map<ServerName, EligibilityReport> checkEligibility(VmSpec spec) {
         var reachableServers = serverQueries.reachableServers();
-        var replies =
-                HandlerGroup.await(
-                        serverQueries.<EligibilityReport>askEach(
-                                reachableServers,
-                                replyTo -> new ServerQueryHandler.CheckEligibility(spec, replyTo),
-                                ServerQueries.DEFAULT_TIMEOUT));
+        Function<Duration, Map<ServerName, EligibilityReport>> ask =
+                timeout ->
+                        HandlerGroup.await(
+                                serverQueries.<EligibilityReport>askEach(
+                                        reachableServers,
+                                        replyTo ->
+                                                new ServerQueryHandler.CheckEligibility(
+                                                        spec, replyTo),
+                                        timeout));
+        var promptReplies = ask.apply(ServerQueries.DEFAULT_TIMEOUT);
+        var replies = promptReplies.isEmpty() ? ask.apply(FIRST_CHECK_TIMEOUT) : promptReplies;
         return reachableServers.stream()
                 .collect(
                         toMap(

@@ -17,6 +17,7 @@ import dev.belay.model.VmName;
 import dev.belay.replica.DiskFile;
 import dev.belay.server.ServerQueryHandler;
 import dev.belay.spec.SpecFields;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -377,6 +378,14 @@ class VmChangeApiTest {
         node.cluster.eligibilityProblems = Map.of();
         assertThatThrownBy(revert::run).hasMessageContaining("could not start");
         assertThat(node.cluster.vms()).containsExactly(vm);
+    }
+
+    @Test
+    void creationWaitsForServersThatAreStillTestingKvm() {
+        node.cluster.eligibilityCheckTime = Duration.ofMinutes(1);
+        assertThat(errorDetail(sendYaml("POST", VMS_PATH, spec(128, 64)))).contains("no response");
+        node.cluster.eligibilityCheckTime = Duration.ofSeconds(8);
+        assertThat(sendYaml("POST", VMS_PATH, spec(128, 64)).status()).isEqualTo(201);
     }
 
     @Test
