@@ -231,7 +231,8 @@ class PackageTest {
                 CLEAN_ROOT_SCRIPT,
                 "run",
                 CLEAN_ROOT.toString(),
-                "dpkg --install /root/belay_*.deb\n" + script);
+                // The tests share the root file system, but must not see each other's VMs.
+                "rm -rf /var/lib/belay\ndpkg --install /root/belay_*.deb\n" + script);
     }
 
     @Test
