@@ -10,7 +10,7 @@ const PATH = 'cluster/capacity';
 
 export const capacity = (/** @type {boolean} */ isAdmin) => html`<section id="capacity"><h2>Failover capacity</h2>
   ${loaded(PATH, (/** @type {Capacity} */ { enforced, shortfalls }) => html`
-    <p>The policy is ${enforced ? 'enforced' : 'off, so VMs may lack the memory to fail over'}.</p>
+    <p>The policy is ${enforced ? 'enforced' : 'off, so no start or change is refused to reserve memory'}.</p>
     ${items(shortfalls.map(({ vm, explanation }) => item(vm, explanation)), 'No VM lacks memory to fail over.')}
     ${isAdmin ? html`<p class="actions">${enforced ? turnOff() : enforce()}</p>` : nothing}`)}</section>`;
 

@@ -163,7 +163,7 @@ final class FaultCommands {
             return options.printAction(
                     node.name,
                     "cut",
-                    "link %d on %s is faulty until `belay lab heal`"
+                    "link %1$d on %2$s is faulty until `belay lab heal %2$s`"
                             .formatted(link.get(), node.name));
         }
 

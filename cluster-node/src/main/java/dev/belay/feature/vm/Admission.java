@@ -163,17 +163,20 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
         var after = new HashMap<VmName, Present>();
         Stream.concat(before.stream(), changedVms.stream())
                 .forEach(state -> after.put(state.name(), state));
+        var shortfalls = CapacityForecast.shortfalls(view, after.values());
         var shortfall =
-                CapacityForecast.worsening(
-                        CapacityForecast.shortfalls(view, before),
-                        CapacityForecast.shortfalls(view, after.values()));
+                CapacityForecast.worsening(CapacityForecast.shortfalls(view, before), shortfalls);
         if (shortfall.isPresent()) {
             throw new ProblemException(
                     Problem.Code.NO_FAILOVER_CAPACITY,
                     "The failover capacity policy refuses this request. "
                             + describe(shortfall.get(), caller)
+                            + (shortfalls.size() > 1
+                                    ? " In all, %d VMs would lack memory."
+                                            .formatted(shortfalls.size())
+                                    : "")
                             + VmResource.NOTHING_CHANGED,
-                    "Stop or shrink a VM, or add memory. An admin can override the policy with --override-capacity, or overrideCapacity=true in the API.");
+                    "Stop or shrink a VM, or add memory. An admin can override the policy (command line: --override-capacity; API: overrideCapacity=true).");
         }
     }
 
