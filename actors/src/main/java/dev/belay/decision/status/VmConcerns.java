@@ -6,6 +6,7 @@ import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmRecovery;
 import dev.belay.decision.vm.placement.StartReadiness;
+import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.FailingOver;
@@ -45,12 +46,15 @@ final class VmConcerns {
                     .add(state);
         }
         return vmsByExplanation.entrySet().stream()
-                .map(entry -> sharedConcern(entry.getKey(), entry.getValue(), conditions))
+                .map(entry -> sharedConcern(entry.getKey(), entry.getValue(), conditions, view))
                 .toList();
     }
 
     private static Concern sharedConcern(
-            String explanation, List<Present> vms, Map<VmName, VmCondition> conditions) {
+            String explanation,
+            List<Present> vms,
+            Map<VmName, VmCondition> conditions,
+            ClusterView view) {
         var firstState = vms.getFirst();
         var names = vms.stream().map(state -> state.name()).toList();
         var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
@@ -66,11 +70,21 @@ final class VmConcerns {
                                 Phrases.isOrAre(names),
                                 describe(condition)),
                 explanation,
-                urgency == Urgency.NONE
-                        ? ""
-                        : "Check the VM's events: belay events " + names.getFirst(),
+                urgency == Urgency.NONE ? "" : remedy(firstState, view),
                 RootCause.vmNamesWithDownStatus(vms, conditions, true),
                 RootCause.vmNamesWithDownStatus(vms, conditions, false));
+    }
+
+    private static String remedy(Present state, ClusterView view) {
+        var refusals =
+                state instanceof Waiting waiting
+                        ? waiting.refusals()
+                        : state.vm().pairingAttempts().refusals();
+        return refusals.stream().anyMatch(PlacementRefusal::lacksMemory)
+                        || view.shortages().containsKey(state.name())
+                ? "Free memory by stopping another VM, add a server, or stop this VM and give it less: belay vm change %s --memory <size>"
+                        .formatted(state.name())
+                : "Check the VM's events: belay events " + state.name();
     }
 
     /** Reports VMs whose definition was edited directly in libvirt, bypassing Belay. */

@@ -148,4 +148,20 @@ class HealthSummaryTest {
         assertThat(healthSummary.concerns().getFirst().kind()).isEqualTo(Kind.VOTES);
         assertThat(healthSummary.concerns().getFirst().downVms()).containsExactly(WEB);
     }
+
+    @Test
+    void vmThatLacksMemoryIsToldHowToGetIt() {
+        var refusal =
+                new PlacementRefusal(BETA, "only 100 MiB of 8192 MiB free, 8000 MiB needed", false);
+        var waiting = new Waiting(sharedDiskVm("web", ALPHA, 8000, 0).vm(), List.of(refusal));
+
+        var concerns =
+                HealthSummary.of(new ObservedClusterBuilder().withVms(waiting).build()).concerns();
+
+        assertThat(concerns)
+                .singleElement()
+                .extracting(Concern::remedy)
+                .asString()
+                .contains("vm change web --memory");
+    }
 }

@@ -23,6 +23,10 @@ public record PlacementRefusal(
                 || reason.startsWith(LEGACY_MAINTENANCE_PREFIX);
     }
 
+    public boolean lacksMemory() {
+        return reason.matches("only -?\\d+ MiB of \\d+ MiB free.*");
+    }
+
     /** Returns the text that is displayed to users after the server's name. */
     public String explanation() {
         return isForMaintenance()
