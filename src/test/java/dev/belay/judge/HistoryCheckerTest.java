@@ -475,6 +475,23 @@ class HistoryCheckerTest {
         assertThat(report).anyMatch(line -> line.matches("restart +7.50 +7.50 +7.50"));
     }
 
+    @Test
+    void timeAfterClientsStoppedIsNotDowntime() {
+        var history =
+                parseHistory(
+                        """
+                        1000 api claim vm=db level=RESTART protection=PROTECTED on=alpha
+                        2000 chaos begin id=1 kind=power on=alpha about=db
+                        3000 chaos off id=1
+                        3400 c1 ask id=1 vm=db conn=1 port=7 text=c1-1
+                        3500 c1 got id=1 text=1 c1-1
+                        20000 api claim vm=db level=RESTART protection=PROTECTED on=alpha\
+                        """);
+
+        assertThat(HistoryChecker.check(history).report())
+                .anyMatch(line -> line.matches("restart +1.50 +1.50 +1.50"));
+    }
+
     /** Each row of the report has one count per level: restart, component and system. */
     @Test
     void countsFaultAtCurrentLevelOfEachAffectedVm() {

@@ -34,6 +34,7 @@ record ChaosReport(
         for (var vm : history.vms()) {
             var level = levelOf(history, vm);
             var replyTimes = sortedExternalReplyTimes(history, vm);
+            long clientsStoppedAt = clientsStoppedAt(history, vm);
             for (var fault : history.faults()) {
                 if (fault.repairedAt() != RecordedFault.NEVER
                         && !fault.directlyAffectedVms().contains(vm)) {
@@ -43,7 +44,9 @@ record ChaosReport(
                                     longestGapMillis(
                                             replyTimes,
                                             fault.injectedAt(),
-                                            fault.repairedAt() + RECOVERY_WINDOW_NANOS));
+                                            Math.min(
+                                                    clientsStoppedAt,
+                                                    fault.repairedAt() + RECOVERY_WINDOW_NANOS)));
                 }
             }
         }
@@ -52,6 +55,21 @@ record ChaosReport(
                 CoverageMatrix.of(history),
                 downtimes,
                 Duration.ofNanos(Math.max(0, history.endedAt() - history.startedAt())));
+    }
+
+    /** Silence after the last request has ended is not downtime. */
+    private static long clientsStoppedAt(ChaosHistory history, String vm) {
+        return history.requests().stream()
+                .filter(request -> request.vm().equals(vm))
+                .mapToLong(request ->
+                        request.reply()
+                                .map(ClientRequest.Reply::at)
+                                .or(() ->
+                                        request.connectionLoss()
+                                                .map(ClientRequest.ConnectionLoss::at))
+                                .orElse(request.sentAt()))
+                .max()
+                .orElse(Long.MAX_VALUE);
     }
 
     private static String levelOf(ChaosHistory history, String vm) {
