@@ -17,7 +17,7 @@ main() {
     quietly "compiling the watchdog" "$belay_cache/leash.log" \
       gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker,foreign,epoch,threads}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -o "$belay_staging/belay-links" "$here"/../links/{prober,path,route}.c
-    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,punch,trim}.c
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,writes,changes,trim}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-flash.so" "$here"/{flash,tpm}.c
     # With builtins, the replacement for memcpy could be compiled into a call to itself.
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -fno-builtin -U_FORTIFY_SOURCE \

@@ -10,6 +10,7 @@
 #   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
 #   need_nut     BELAY_NUT
+#   need_backup  BELAY_SEAWEEDFS
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
 #   need_xen     BELAY_XEN
 #   need_release BELAY_RELEASE
@@ -62,6 +63,12 @@ need_tunnel() {
 need_nut() {
   BELAY_NUT=${BELAY_NUT:-$("$belay_deployment/setup/nut.sh")} || exit
   export BELAY_NUT
+}
+
+need_backup() {
+  need_packages restic mkfs.xfs:xfsprogs
+  BELAY_SEAWEEDFS=${BELAY_SEAWEEDFS:-$("$belay_deployment/setup/seaweedfs.sh")} || exit
+  export BELAY_SEAWEEDFS
 }
 
 need_browser() { need_packages chromium chromedriver:chromium-driver; }

@@ -9,6 +9,7 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.cluster.ClusterInput;
@@ -60,6 +61,7 @@ class WireNamesTest {
                     AccessInput.class,
                     RevokedSessions.RevokeSession.class,
                     CapacityPolicy.Input.class,
+                    BackupJobs.Input.class,
                     ClusterShutdown.Input.class,
                     ClusterLinks.Input.class,
                     BackupPlanInput.class,

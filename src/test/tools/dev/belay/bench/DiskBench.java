@@ -5,6 +5,8 @@ import dev.belay.lab.TimedProgress;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -22,8 +24,8 @@ import picocli.CommandLine.Spec;
         name = "disk",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure disk I/O compared with plain QEMU, the time until a VM is protected again after a power cut, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
-            "Takes about ten minutes. Needs twice as much free disk space as the largest --gib value. Run it on an idle machine."
+            "Measure disk I/O compared with plain QEMU, the cost of the change map, the time until a VM is protected again after a power cut or restart, backups and snapshots of an idle VM, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
+            "Takes about 25 minutes. Needs xfsprogs, and twice as much free disk space as the largest --gib value. Run it on an idle machine."
         })
 final class DiskBench implements Callable<Integer> {
     private static final int MAX_GIB = 50;
@@ -54,7 +56,7 @@ final class DiskBench implements Callable<Integer> {
 
     @Option(
             names = "--only",
-            paramLabel = "io|resync|holes|heap",
+            paramLabel = "io|map|resync|reflink|holes|heap",
             description = "Run only this part.")
     private String selectedPart = "";
 
@@ -70,8 +72,8 @@ final class DiskBench implements Callable<Integer> {
                 sizesGib.stream().allMatch(size -> size >= 1 && size <= MAX_GIB),
                 "--gib must be from 1 to " + MAX_GIB);
         require(
-                selectedPart.matches("|io|resync|holes|heap"),
-                "--only must be io, resync, holes or heap");
+                selectedPart.matches("|io|map|resync|reflink|holes|heap"),
+                "--only must be io, map, resync, reflink, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
         // Disable logging, because log lines would be mixed into the JSON on standard output.
         System.setProperty("belay.log.level", "OFF");
@@ -84,10 +86,33 @@ final class DiskBench implements Callable<Integer> {
             out.print(json ? "" : speed.formatTable() + "\n\n");
             out.flush();
         }
+        if (isSelected("map")) {
+            var ratios = DiskSpeed.measureChangeMap(directory, runs);
+            results.put("map", ratios);
+            ratios.forEach((workload, ratio) ->
+                    out.print(
+                            json
+                                    ? ""
+                                    : "%s with a change map: %.2f of the speed without%n"
+                                            .formatted(workload, ratio)));
+        }
+        var operations = new ArrayList<OperationTime>();
         if (isSelected("resync")) {
-            var resyncTimes = ResyncTime.measure(sizesGib, progress);
+            var resyncTimes =
+                    ResyncTime.measure(
+                            sizesGib,
+                            progress,
+                            (testbed, gib) ->
+                                    operations.addAll(OperationTime.measure(testbed, gib)));
             results.put("resync", resyncTimes);
             out.print(json ? "" : ResyncTime.formatTable(resyncTimes) + "\n\n");
+        }
+        if (isSelected("reflink")) {
+            operations.addAll(OperationTime.measureOnXfs(Collections.max(sizesGib)));
+        }
+        if (!operations.isEmpty()) {
+            results.put("operations", operations);
+            out.print(json ? "" : OperationTime.formatTable(operations) + "\n\n");
         }
         if (isSelected("holes")) {
             var initialSync = InitialSyncTime.measure(progress);

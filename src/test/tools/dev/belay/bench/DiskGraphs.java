@@ -17,6 +17,7 @@ import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.SparseFile;
 import dev.belay.qemu.QemuHypervisor;
+import dev.belay.qemu.disk.ChangeMap;
 import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.ConfinementSettings;
@@ -167,6 +168,17 @@ final class DiskGraphs implements AutoCloseable {
         return new DiskFiles(settings).file(spec.name(), DISK, EPOCH);
     }
 
+    String mirroredImageArgument() {
+        return toImageArgument(mirroredBlockNode(DISK));
+    }
+
+    /** Call this before the first write, at which the daemons would open their maps. */
+    void deleteChangeMaps() throws IOException {
+        for (var daemon : List.of(localDaemon, remoteDaemon)) {
+            Files.delete(ChangeMap.of(diskFile(daemon.spec())).file());
+        }
+    }
+
     Path localDiskFile() {
         return diskFile(localDaemon.spec());
     }
@@ -195,7 +207,7 @@ final class DiskGraphs implements AutoCloseable {
         argumentsByLabel.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode));
         argumentsByLabel.put("unmirrored", toImageArgument(blockNode(localDaemon, DISK)));
         argumentsByLabel.put("unmirrored, fast path", toImageArgument(fastPathNode));
-        argumentsByLabel.put("mirrored", toImageArgument(mirroredBlockNode(DISK)));
+        argumentsByLabel.put("mirrored", mirroredImageArgument());
         argumentsByLabel.put(
                 "mirrored, fast path", toImageArgument(mirroredBlockNode(DISK.withFastPath(true))));
         return argumentsByLabel;

@@ -6,8 +6,10 @@ import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -166,6 +168,43 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                                                                         .cpuSeconds())
                                                                         / round.get(i)
                                                                                 .requests()))));
+    }
+
+    /**
+     * Returns the speed of mirrored writes with a warm change map, relative to none, by workload.
+     */
+    static Map<String, Double> measureChangeMap(Path directory, int roundCount) throws IOException {
+        var ratios = new LinkedHashMap<String, Double>();
+        try (var untracked = new DiskGraphs(directory, false);
+                var tracked = new DiskGraphs(directory, false)) {
+            untracked.deleteChangeMaps();
+            for (var workload :
+                    WORKLOADS.stream()
+                            .filter(candidate -> candidate.name().contains("write"))
+                            .toList()) {
+                int requests =
+                        (int)
+                                Math.max(
+                                        MIN_REQUESTS,
+                                        runMirrored(tracked, workload, 10 * MIN_REQUESTS).iops()
+                                                * TARGET_SECONDS_PER_RUN);
+                var rounds =
+                        Stream.generate(() ->
+                                        List.of(
+                                                runMirrored(tracked, workload, requests),
+                                                runMirrored(untracked, workload, requests)))
+                                .limit(roundCount)
+                                .toList();
+                ratios.put(
+                        workload.name(),
+                        median(rounds, round -> round.getFirst().iops() / round.getLast().iops()));
+            }
+        }
+        return ratios;
+    }
+
+    private static Sample runMirrored(DiskGraphs graphs, Workload workload, int requests) {
+        return runBench(graphs, graphs.mirroredImageArgument(), workload, requests);
     }
 
     private static double median(List<List<Sample>> rounds, ToDoubleFunction<List<Sample>> value) {

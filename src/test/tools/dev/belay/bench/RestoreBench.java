@@ -164,7 +164,7 @@ final class RestoreBench implements Callable<Integer> {
         runCommand(List.of("dd", "if=" + file, "iflag=nocache", "count=0"));
     }
 
-    private static void runBelay(Lab lab, String... args) {
+    static void runBelay(Lab lab, String... args) {
         var command =
                 new ArrayList<>(
                         List.of(

@@ -84,7 +84,7 @@ record ResyncHeapUsage(@WireName("vms") int vmCount, int idleMib, int peakMib, d
 
     private static long countComparisons(Lab lab) throws IOException {
         try (var lines = Files.lines(lab.logFile(lab.servers().getFirst()))) {
-            return lines.filter(line -> line.contains("has compared its disks")).count();
+            return lines.filter(line -> line.contains("KiB that differed")).count();
         }
     }
 

@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.BiConsumer;
 
 /**
  * Measures how long it takes to bring a VM's disk mirror up to date after one of its two servers
@@ -34,7 +35,10 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
     private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM_NAME;
     private static final Duration TIMEOUT = Duration.ofMinutes(30);
 
-    static List<ResyncTime> measure(List<Integer> sizesGib, LabOptions.ProgressListener progress)
+    static List<ResyncTime> measure(
+            List<Integer> sizesGib,
+            LabOptions.ProgressListener progress,
+            BiConsumer<LockstepTestbed, Integer> afterPowerCuts)
             throws IOException {
         var times = new ArrayList<ResyncTime>();
         for (int gib : sizesGib) {
@@ -50,12 +54,13 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                     progress.report("cutting power to the " + role);
                     times.add(measurePowerCut(testbed, role, gib));
                 }
+                afterPowerCuts.accept(testbed, gib);
             }
         }
         return times;
     }
 
-    private static ObjectNode spec(String address, int gib) {
+    static ObjectNode spec(String address, int gib) {
         var spec =
                 Mappers.PLAIN
                         .createObjectNode()
@@ -79,19 +84,27 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
      * would take far longer. Belay stores these files in the directory "legs".
      */
     private static void fillBothDiskCopies(LockstepTestbed testbed, int gib) throws IOException {
-        var bytes = new byte[4 << 20];
-        new Random(1).nextBytes(bytes);
-        var block =
-                ByteBuffer.allocateDirect(bytes.length + 4096).alignedSlice(4096).put(bytes).flip();
+
         var servers = testbed.lab().servers();
         Await.runConcurrently(
-                () -> fillDiskCopy(testbed.lab().disksDirectory(servers.getFirst()), gib, block),
-                () -> fillDiskCopy(testbed.lab().disksDirectory(servers.getLast()), gib, block));
+                () -> fillDiskCopy(testbed.lab().disksDirectory(servers.getFirst()), gib),
+                () -> fillDiskCopy(testbed.lab().disksDirectory(servers.getLast()), gib));
         Tool.run(TIMEOUT, List.of("sync"));
         awaitProtected(testbed);
     }
 
-    private static void fillDiskCopy(Path disksDir, int gib, ByteBuffer block) throws IOException {
+    /** The data compresses well, so that a full backup needs little space. */
+    static void fillDiskCopy(Path disksDir, int gib) throws IOException {
+        var page = new byte[4096];
+        new Random(1).nextBytes(page);
+        var block =
+                ByteBuffer.allocateDirect((4 << 20) + page.length)
+                        .alignedSlice(page.length)
+                        .limit(4 << 20);
+        while (block.hasRemaining()) {
+            block.put(page);
+        }
+        block.flip();
         try (var file =
                 FileChannel.open(
                         disksDir.resolve("legs/" + RestartTestbed.VM_NAME + "/data.raw"),
@@ -153,7 +166,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         return testbed.lab().get(VM_PATH).filter(vm -> vm.path("current").asBoolean());
     }
 
-    private static void awaitProtected(LockstepTestbed testbed) {
+    static void awaitProtected(LockstepTestbed testbed) {
         if (!Await.until(
                 TIMEOUT,
                 100,

@@ -2,6 +2,7 @@ package dev.belay.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.Vm;
@@ -40,6 +41,7 @@ public final class BackupHistory {
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
     private final BackupOwners owners = new BackupOwners();
+    private final BackupJobHistory jobs = new BackupJobHistory();
     private final Map<VmName, List<String>> restoreSourceImages = new HashMap<>();
     private final Map<VmName, Vm> vmsBeforeRevert = new HashMap<>();
     private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
@@ -81,6 +83,7 @@ public final class BackupHistory {
                             .computeIfAbsent(
                                     targetOf(backup.directory()), _ -> new LinkedHashMap<>())
                             .putLast(backup.server(), backup);
+            case BackupJobs.Event event -> jobs.apply(event);
             default -> {}
         }
     }
@@ -90,6 +93,7 @@ public final class BackupHistory {
      * journal entry.
      */
     public synchronized void applyVmTransition(VmState before, VmEvent event, VmState after) {
+        jobs.applyVmTransition(before, event.at(), after);
         if (before instanceof VmState.Present previous) {
             var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
             owners.apply(spec, event);
@@ -110,6 +114,10 @@ public final class BackupHistory {
      */
     public synchronized Optional<Vm> vmBeforeRevert(VmName vm) {
         return Optional.ofNullable(vmsBeforeRevert.get(vm));
+    }
+
+    public BackupJobHistory jobs() {
+        return jobs;
     }
 
     public boolean hasBackup(VmName vm) {

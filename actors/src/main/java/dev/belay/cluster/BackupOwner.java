@@ -43,4 +43,11 @@ public record BackupOwner(
         var savedDisks = diskNamesByBackup.getOrDefault(backupName, currentDisks);
         return currentDisks.stream().filter(disk -> !savedDisks.contains(disk)).toList();
     }
+
+    public boolean hasBackupBesidesSnapshots() {
+        return diskNamesByBackup.keySet().stream()
+                .anyMatch(name ->
+                        snapshots.stream()
+                                .noneMatch(snapshot -> snapshot.directory().endsWith("/" + name)));
+    }
 }

@@ -8,6 +8,7 @@ import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
+import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
@@ -146,6 +147,15 @@ public final class Singletons {
                             CapacityPolicy::decide,
                             CapacityPolicy::apply);
 
+    public static final Singleton<BackupJobs.Input, BackupJobs.Event, BackupJobs> BACKUP_JOBS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "backup-jobs",
+                    BackupJobs.Event.class,
+                    BackupJobs.NONE,
+                    BackupJobs::decide,
+                    BackupJobs::apply);
+
     public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
@@ -158,7 +168,8 @@ public final class Singletons {
                     REVOKED_SESSIONS,
                     LINKS,
                     SHUTDOWN,
-                    CAPACITY_POLICY);
+                    CAPACITY_POLICY,
+                    BACKUP_JOBS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

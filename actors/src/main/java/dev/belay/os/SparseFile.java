@@ -1,6 +1,7 @@
 package dev.belay.os;
 
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
@@ -9,10 +10,11 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.function.IntUnaryOperator;
 
 /**
- * Finds the holes in a sparse file, and allocates space for them. This class uses system calls
- * because Java has no API for these operations.
+ * Finds the holes in a sparse file, allocates space for them, and clones data. This class uses
+ * system calls because Java has no API for these operations.
  */
 public final class SparseFile {
     private static final int O_CLOEXEC = 0x80000;
@@ -52,6 +54,17 @@ public final class SparseFile {
                             ValueLayout.JAVA_LONG,
                             ValueLayout.JAVA_LONG));
 
+    private static final long FICLONERANGE = 0x4020940d;
+    private static final MethodHandle IOCTL =
+            KernelCall.downcall(
+                    "ioctl",
+                    FunctionDescriptor.of(
+                            ValueLayout.JAVA_INT,
+                            ValueLayout.JAVA_INT,
+                            ValueLayout.JAVA_LONG,
+                            ValueLayout.ADDRESS),
+                    Linker.Option.firstVariadicArg(2));
+
     private SparseFile() {}
 
     private interface FileOperation<T> {
@@ -81,16 +94,60 @@ public final class SparseFile {
      * empty chunks.
      */
     public static BitSet dataChunks(Path file, long chunkBytes) throws IOException {
-        return dataChunks(file, chunkBytes, () -> {});
+        return dataChunks(file, chunkBytes, IntUnaryOperator.identity());
     }
 
-    public static BitSet dataChunks(Path file, long chunkBytes, Runnable afterSeek)
+    /**
+     * Searches only a part of the file. The result may also include chunks outside that part.
+     *
+     * @param nextWanted returns the first chunk of interest at or after an index, or -1. It is
+     *     called before each seek.
+     */
+    public static BitSet dataChunks(Path file, long chunkBytes, IntUnaryOperator nextWanted)
             throws IOException {
         return withOpenFile(
                 file,
                 0,
                 (descriptor, callState) ->
-                        scanChunks(file, descriptor, chunkBytes, callState, afterSeek));
+                        scanChunks(file, descriptor, chunkBytes, callState, nextWanted));
+    }
+
+    /**
+     * Makes a range of the target share the source's blocks (a reflink). Throws if the file system
+     * cannot do that. Writes to the source wait meanwhile.
+     */
+    public static void cloneRange(
+            Path source, long sourceOffset, Path target, long targetOffset, long length)
+            throws IOException {
+        int _ =
+                withOpenFile(
+                        source,
+                        0,
+                        (sourceDescriptor, _) ->
+                                withOpenFile(
+                                        target,
+                                        O_WRONLY,
+                                        (descriptor, callState) -> {
+                                            try (var arena = Arena.ofConfined()) {
+                                                var range =
+                                                        arena.allocateFrom(
+                                                                ValueLayout.JAVA_LONG,
+                                                                sourceDescriptor,
+                                                                sourceOffset,
+                                                                length,
+                                                                targetOffset);
+                                                if ((int)
+                                                                IOCTL.invokeExact(
+                                                                        callState,
+                                                                        descriptor,
+                                                                        FICLONERANGE,
+                                                                        range)
+                                                        != 0) {
+                                                    throw ioError("cloned", source, callState);
+                                                }
+                                                return 0;
+                                            }
+                                        }));
     }
 
     public static boolean isOnZfs(Path file) {
@@ -124,12 +181,17 @@ public final class SparseFile {
     }
 
     private static BitSet scanChunks(
-            Path file, int descriptor, long chunkBytes, MemorySegment callState, Runnable afterSeek)
+            Path file,
+            int descriptor,
+            long chunkBytes,
+            MemorySegment callState,
+            IntUnaryOperator nextWanted)
             throws Throwable {
         var chunks = new BitSet();
         long chunksPerSeek = isOnZfs(file) ? Math.ceilDiv(ZFS_SEEK_STEP_BYTES, chunkBytes) : 1;
         long chunkCount = Math.ceilDiv(Files.size(file), chunkBytes);
-        for (long offset = 0; ; ) {
+        for (int chunk = nextWanted.applyAsInt(0); chunk >= 0; ) {
+            long offset = chunk * chunkBytes;
             long dataOffset = (long) LSEEK.invokeExact(callState, descriptor, offset, SEEK_DATA);
             if (dataOffset < 0 && KernelCall.errno(callState) == KernelCall.ENXIO) {
                 return chunks; // There is no data beyond this offset.
@@ -140,9 +202,9 @@ public final class SparseFile {
             long firstChunk = dataOffset / chunkBytes;
             long endChunk = firstChunk + Math.clamp(chunkCount - firstChunk, 1, chunksPerSeek);
             chunks.set(Math.toIntExact(firstChunk), Math.toIntExact(endChunk));
-            offset = endChunk * chunkBytes;
-            afterSeek.run();
+            chunk = nextWanted.applyAsInt(Math.toIntExact(endChunk));
         }
+        return chunks;
     }
 
     private static IOException ioError(String pastParticiple, Path file, MemorySegment callState) {

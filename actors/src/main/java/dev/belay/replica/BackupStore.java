@@ -1,6 +1,7 @@
 package dev.belay.replica;
 
 import dev.belay.model.ListedBackup;
+import dev.belay.model.OffsiteCopy;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -19,6 +20,12 @@ public interface BackupStore {
      * and its last line contains the VM specification that is stored in the backup.
      */
     CompletionStage<DataChannel> verify(String directory);
+
+    /**
+     * Copies a backup off site. Fails at once if this server does not have it. The returned channel
+     * reports progress.
+     */
+    CompletionStage<DataChannel> copyOffsite(OffsiteCopy copy);
 
     /** Removes a backup. Its files stay for as long as later backups depend on them. */
     CompletionStage<Void> remove(String directory);

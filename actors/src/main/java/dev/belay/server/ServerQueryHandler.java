@@ -7,6 +7,7 @@ import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ListedBackup;
+import dev.belay.model.OffsiteCopy;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -236,6 +237,14 @@ public final class ServerQueryHandler {
         @Override
         public void handle(QueryContext context) {
             replyWithChannel(context.inspector().backups().verify(directory), replyTo, context);
+        }
+    }
+
+    public record CopyOffsite(OffsiteCopy copy, ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(context.inspector().backups().copyOffsite(copy), replyTo, context);
         }
     }
 

@@ -139,7 +139,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
         return spec.withDisks(
                 spec.disks().stream()
                         .map(disk ->
-                                Optional.ofNullable(files.get(disk.name()))
+                                Optional.ofNullable(files.get(disk))
                                         .map(file ->
                                                 disk.withPath(file.toString()).withFormat("raw"))
                                         .orElse(disk))

@@ -22,7 +22,10 @@ public final class BackupChain {
      * The length is limited because a restore opens every backup in the chain, and a damaged backup
      * invalidates all later backups.
      */
-    public static final int MAX_LENGTH = 16;
+    public static final int MAX_LENGTH = 64;
+
+    /** The limit outside backup jobs. Belay 0.3.0 cannot verify a longer chain. */
+    static final int DEFAULT_LENGTH = 16;
 
     /**
      * The file that marks a backup as removed. A marked backup is hidden, but stays on disk while
@@ -128,5 +131,10 @@ public final class BackupChain {
                     .remove(backup.name());
             deleteIfMarkedAndUnused(parent.get(), childrenByParent, directoriesInUse);
         }
+    }
+
+    /** Returns the backup and those that it depends on, oldest first. */
+    static List<BackupDirectory> withAncestors(BackupDirectory backup) {
+        return Stream.concat(ancestors(backup).reversed().stream(), Stream.of(backup)).toList();
     }
 }

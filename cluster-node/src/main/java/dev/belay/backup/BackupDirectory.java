@@ -37,7 +37,7 @@ public record BackupDirectory(Path path) {
     private static final int QCOW_SIZE_OFFSET = 24;
     private static final int QCOW_HEADER_BYTES = 4096;
     private static final Pattern BACKING_FILE = Pattern.compile("\\.\\./([A-Za-z0-9.-]+)/");
-    private static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
+    static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
     private static final Pattern BACKUP_NAME = Pattern.compile("(.+)-\\d{8}-\\d{6}(-\\d+)?");
     private static final ObjectMapper JSON =
             Mappers.builder()

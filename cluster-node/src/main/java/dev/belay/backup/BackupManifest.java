@@ -1,5 +1,7 @@
 package dev.belay.backup;
 
+import java.time.DateTimeException;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +20,8 @@ import java.util.TreeMap;
  * @param parent the sibling directory on which an incremental backup is based
  * @param unchanged whether the disks are identical to the parent's
  * @param snapshot the snapshot name, if the backup is a snapshot
+ * @param baselines by disk name, the opaque records from which a later backup learns what has
+ *     changed
  */
 public record BackupManifest(
         int format,
@@ -29,11 +33,26 @@ public record BackupManifest(
         long restoredBytes,
         Optional<String> parent,
         boolean unchanged,
-        Optional<String> snapshot) {
+        Optional<String> snapshot,
+        Optional<Map<String, List<String>>> baselines) {
     public static final int FORMAT = 1;
 
     public BackupManifest {
         files = Collections.unmodifiableMap(new TreeMap<>(Map.copyOf(files)));
+    }
+
+    /** Returns whether an image was cloned from its disk, and therefore has no checksum. */
+    public boolean hasClonedImage() {
+        return files.values().stream().anyMatch(Checksum::lacksHash);
+    }
+
+    /** Returns empty if the time was edited and is invalid. */
+    Optional<Instant> creationTime() {
+        try {
+            return Optional.of(Instant.parse(created));
+        } catch (DateTimeException _) {
+            return Optional.empty();
+        }
     }
 
     /**

@@ -6,6 +6,7 @@ import dev.belay.backup.BackupManifest.Origin;
 import dev.belay.decision.backup.Retention;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
+import dev.belay.model.CalendarRetention;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -22,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Numbers and prunes one series of a VM's backups, such as its daily backups, in a target
@@ -43,6 +45,14 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      * @param warnings the reasons for keeping backups that the user may expect to be deleted
      */
     public record PruneResult(List<String> removed, List<String> warnings) {}
+
+    /**
+     * The backup that the next one builds on.
+     *
+     * @param newestDuplicate the newest backup with the same contents, which has the most recent
+     *     baselines
+     */
+    record Parent(BackupDirectory backup, BackupDirectory newestDuplicate) {}
 
     private record NumberedBackup(BackupDirectory backup, long sequence) {}
 
@@ -88,11 +98,14 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      *     could not be pruned to this limit, because its newer backups depend on its oldest
      *     backups.
      */
-    Optional<BackupDirectory> findParent(Origin nextOrigin, int keepCount) throws IOException {
+    Optional<Parent> findParent(Instant now, Origin nextOrigin, int keepCount) throws IOException {
+        var retention = context.options().retention();
         int maxChainLength =
-                keepCount > 0
-                        ? Math.min(keepCount, BackupChain.MAX_LENGTH)
-                        : BackupChain.MAX_LENGTH;
+                retention.isPresent()
+                        ? BackupChain.MAX_LENGTH
+                        : Math.min(
+                                keepCount > 0 ? keepCount : Integer.MAX_VALUE,
+                                BackupChain.DEFAULT_LENGTH);
         return BackupDirectory.listIn(target).stream()
                 .filter(backup -> !backup.isUnfinished() && matchingOrigin(backup).isPresent())
                 .flatMap(backup ->
@@ -101,15 +114,41 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                 .stream())
                 .max(Comparator.comparingLong(NumberedBackup::sequence))
                 .map(NumberedBackup::backup)
-                // If the newest backup is identical to its parent, use that parent. The newest
-                // backup then has no children and can be pruned as a duplicate.
+                .filter(newest ->
+                        newest.manifest().filter(BackupManifest::hasClonedImage).isEmpty())
                 .flatMap(newest ->
-                        newest.manifest().filter(BackupManifest::unchanged).isPresent()
-                                ? newest.parentBackup()
-                                : Optional.of(newest))
+                        retention.isPresent()
+                                ? parentByCalendar(newest, retention.get(), now)
+                                : parentSkippingDuplicate(newest))
                 .filter(parent ->
                         !context.options().full()
-                                && BackupChain.ancestors(parent).size() + 2 <= maxChainLength);
+                                && BackupChain.ancestors(parent.backup()).size() + 2
+                                        <= maxChainLength);
+    }
+
+    /**
+     * If the newest backup is identical to its parent, uses that parent. The newest backup then has
+     * no children and can be pruned as a duplicate.
+     */
+    private static Optional<Parent> parentSkippingDuplicate(BackupDirectory newest) {
+        return (newest.manifest().filter(BackupManifest::unchanged).isPresent()
+                        ? newest.parentBackup()
+                        : Optional.of(newest))
+                .map(parent -> new Parent(parent, newest));
+    }
+
+    private static Optional<Parent> parentByCalendar(
+            BackupDirectory newest, CalendarRetention retention, Instant now) {
+        return Retention.selectParent(
+                        BackupChain.withAncestors(newest),
+                        retention,
+                        BackupSeries::creationTime,
+                        now)
+                .map(parent -> new Parent(parent, parent));
+    }
+
+    private static Instant creationTime(BackupDirectory backup) {
+        return backup.manifest().flatMap(BackupManifest::creationTime).orElse(Instant.EPOCH);
     }
 
     /**
@@ -192,6 +231,20 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                                 .equals(newestChecksums))
                         .collect(toSet());
         var childrenByParent = BackupChain.childrenByParent(target, vm);
+        var series =
+                Stream.concat(
+                                olderBackups.stream()
+                                        .sorted(Comparator.comparingLong(NumberedBackup::sequence))
+                                        .map(NumberedBackup::backup),
+                                Stream.of(newestBackup))
+                        .toList();
+        var keptByCalendar =
+                context.options()
+                        .retention()
+                        .map(retention ->
+                                Retention.selectByCalendar(
+                                        series, retention, BackupSeries::creationTime))
+                        .orElse(Set.of());
         // Remove the newest first, so that every remaining backup still has its parent if pruning
         // is interrupted.
         for (var candidate :
@@ -204,7 +257,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .sorted(Comparator.comparingLong(NumberedBackup::sequence).reversed())
                         .toList()) {
             var name = candidate.backup().name();
-            if (childrenByParent.getOrDefault(name, Set.of()).isEmpty()) {
+            if (!keptByCalendar.contains(candidate.backup())
+                    && childrenByParent.getOrDefault(name, Set.of()).isEmpty()) {
                 tryRemove(candidate.backup(), directoriesInUse, guard, childrenByParent)
                         .ifPresentOrElse(
                                 reason -> warnings.addFirst(name + " was not removed: " + reason),

@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 public record BackupVerification(Integrity result, List<String> problems) {
     public enum Integrity {
         INTACT,
-        /** All files exist, but the backup was created by Belay 0.2.0 and has no checksums. */
+        /** All files exist, but the backup has no checksums: it is cloned, or from Belay 0.2.0. */
         UNVERIFIABLE,
         DAMAGED
     }
@@ -83,9 +83,31 @@ public record BackupVerification(Integrity result, List<String> problems) {
                             .ifPresent(problems::add));
         }
         var resultIfUndamaged =
-                checksumsByFile.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
+                checksumsByFile.isEmpty()
+                                || checksumsByFile.values().stream().anyMatch(Checksum::lacksHash)
+                        ? Integrity.UNVERIFIABLE
+                        : Integrity.INTACT;
         return new BackupVerification(
                 problems.isEmpty() ? resultIfUndamaged : Integrity.DAMAGED, List.copyOf(problems));
+    }
+
+    /**
+     * Returns whether all files of the backup and its ancestors are complete, and none was modified
+     * after its manifest.
+     */
+    static boolean isUntouched(BackupDirectory backup) {
+        return findMissingOrTruncatedFiles(backup).isEmpty()
+                && BackupChain.withAncestors(backup).stream()
+                        .allMatch(BackupVerification::areFilesOlderThanManifest);
+    }
+
+    private static boolean areFilesOlderThanManifest(BackupDirectory backup) {
+        long completedAt =
+                backup.path().resolve(BackupDirectory.MANIFEST_FILE).toFile().lastModified();
+        return backup.hasManifestFile()
+                && checksums(backup).keySet().stream()
+                        .allMatch(name ->
+                                backup.path().resolve(name).toFile().lastModified() <= completedAt);
     }
 
     /** Checks the backup and its ancestors without computing checksums. */
@@ -188,7 +210,11 @@ public record BackupVerification(Integrity result, List<String> problems) {
     private static Optional<String> findMismatch(
             Path file, Checksum expected, LongConsumer bytesReadListener) {
         try {
-            return Checksum.of(file, bytesReadListener).equals(expected)
+            var actual =
+                    expected.lacksHash()
+                            ? Checksum.withoutHash(Files.size(file))
+                            : Checksum.of(file, bytesReadListener);
+            return actual.equals(expected)
                     ? Optional.empty()
                     : Optional.of(file.getFileName() + " does not match its checksum");
         } catch (IOException e) {

@@ -19,9 +19,12 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -56,6 +59,9 @@ public final class BackupWriter {
 
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
+    private Optional<BackupManifest> parentManifest = Optional.empty();
+    private final Map<String, List<String>> baselines = new TreeMap<>();
+    private final Set<Path> clonedImages = new HashSet<>();
 
     /**
      * Creates the directory under its temporary name. This call must be fast, because the guest may
@@ -93,7 +99,12 @@ public final class BackupWriter {
                 restoredSizeBytes,
                 parent.map(BackupDirectory::name),
                 unchanged,
-                series.flatMap(backupSeries -> backupSeries.context().options().snapshotName()));
+                snapshotName(),
+                Optional.of(baselines));
+    }
+
+    public Optional<String> snapshotName() {
+        return series.flatMap(backupSeries -> backupSeries.context().options().snapshotName());
     }
 
     /** Assigns the next sequence number in the series. Call this before copying the disks. */
@@ -109,10 +120,13 @@ public final class BackupWriter {
      * {@link #assignSequenceNumber}.
      */
     public void chooseParent() throws IOException {
-        parent =
+        var choice =
                 series.isPresent()
-                        ? series.get().findParent(origin.orElseThrow(), parameters.keepCount())
-                        : Optional.empty();
+                        ? series.get()
+                                .findParent(createdAt, origin.orElseThrow(), parameters.keepCount())
+                        : Optional.<BackupSeries.Parent>empty();
+        parent = choice.map(BackupSeries.Parent::backup);
+        parentManifest = choice.flatMap(chosen -> chosen.newestDuplicate().manifest());
         // Record the parent in the manifest now, so that no other server prunes the parent while
         // this backup reads it.
         unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
@@ -148,6 +162,31 @@ public final class BackupWriter {
         var image = disk + ".qcow2";
         return parent.filter(parentBackup -> parentBackup.imageNames().contains(image))
                 .map(parentBackup -> Path.of("..", parentBackup.name(), image));
+    }
+
+    /** Returns whether the parent's chain looks intact, without reading its images. */
+    public boolean isParentUntouched() {
+        return parent.filter(BackupVerification::isUntouched).isPresent();
+    }
+
+    public List<String> parentBaselines(String disk) {
+        return parentManifest
+                .flatMap(BackupManifest::baselines)
+                .map(byDisk -> byDisk.get(disk))
+                .orElse(List.of());
+    }
+
+    public void setBaselines(String disk, List<String> diskBaselines) {
+        baselines.put(disk, diskBaselines);
+    }
+
+    public void markCloned(String disk) {
+        clonedImages.add(imagePath(disk));
+    }
+
+    /** Returns the space that a restore needs, if that is known without measuring the images. */
+    public Optional<Long> knownRestoredBytes() {
+        return parentManifest.filter(_ -> unchanged).map(BackupManifest::restoredBytes);
     }
 
     /** Records that no disk differs from the parent backup. */
@@ -236,7 +275,11 @@ public final class BackupWriter {
         var checksums = new HashMap<String, Checksum>();
         for (var file : files) {
             DurableFile.force(file);
-            checksums.put(file.getFileName().toString(), Checksum.of(file, progressListener));
+            checksums.put(
+                    file.getFileName().toString(),
+                    clonedImages.contains(file)
+                            ? Checksum.withoutHash(Files.size(file))
+                            : Checksum.of(file, progressListener));
         }
         unfinishedBackup.writeJson(
                 BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredSizeBytes));

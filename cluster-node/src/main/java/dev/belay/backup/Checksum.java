@@ -30,4 +30,13 @@ public record Checksum(long bytes, String sha256) {
             return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
         }
     }
+
+    /** Describes a cloned image. Hashing it would read the whole disk, which cloning avoids. */
+    static Checksum withoutHash(long bytes) {
+        return new Checksum(bytes, "");
+    }
+
+    public boolean lacksHash() {
+        return sha256.isEmpty();
+    }
 }

@@ -4,6 +4,7 @@ import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ListedBackup;
+import dev.belay.model.OffsiteCopy;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
 import dev.belay.os.Threads;
@@ -33,6 +34,7 @@ public final class LocalBackupStore implements BackupStore {
     private final Semaphore ioThreadPermits = new Semaphore(8);
 
     private final AdmissionControl admission;
+    private final OffsiteUploader uploader = new OffsiteUploader();
     private volatile RemovalGuard removalGuard = RemovalGuard.NONE;
 
     /** Runs a task once the server has the capacity to process the given number of bytes. */
@@ -101,7 +103,9 @@ public final class LocalBackupStore implements BackupStore {
                 manifest.created(),
                 manifest.origin().orElseThrow().series(),
                 manifest.snapshot(),
-                manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
+                manifest.hasClonedImage()
+                        ? manifest.restoredBytes()
+                        : manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
                 manifest.parent(),
                 BackupVerification.findMissingOrTruncatedFiles(backup).stream().findFirst());
     }
@@ -115,9 +119,24 @@ public final class LocalBackupStore implements BackupStore {
         return CompletableFuture.completedFuture(new ProgressChannel(job));
     }
 
+    @Override
+    public CompletionStage<DataChannel> copyOffsite(OffsiteCopy copy) {
+        return runInBackground(() -> {
+            if (!Files.isDirectory(Path.of(copy.directory()))) {
+                throw new IOException(copy.directory() + " does not exist");
+            }
+            return new ProgressChannel(
+                    new ProgressJob("off-site copy", job -> uploader.upload(copy, job)));
+        });
+    }
+
     private void verify(BackupDirectory backup, ProgressJob job) throws IOException {
         admission.run(
-                backup.restoredSizeBytes(), job::reportWaiting, () -> requireIntact(backup, job));
+                backup.manifest().filter(BackupManifest::hasClonedImage).isPresent()
+                        ? 0
+                        : backup.restoredSizeBytes(),
+                job::reportWaiting,
+                () -> requireIntact(backup, job));
         var spec = backup.specWithImagePaths(backup.specification().orElseThrow(), backup.path());
         job.send(
                 ProgressLine.succeeded(

@@ -3,6 +3,7 @@ package dev.belay.cli;
 import dev.belay.cli.access.AccountCommands;
 import dev.belay.cli.access.LoginCommand;
 import dev.belay.cli.access.LogoutCommand;
+import dev.belay.cli.backup.BackupCommand;
 import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.cluster.ClusterCommand;
 import dev.belay.cli.common.Environment;
@@ -47,6 +48,7 @@ public final class CliCommands {
                 new StatusCommands.WhatIfCommand(environment),
                 new DrillCommand(environment),
                 new VmCommand(environment),
+                new BackupCommand(environment),
                 new ImageCommand(environment),
                 new ServerCommand(environment),
                 new ClusterCommand(environment),

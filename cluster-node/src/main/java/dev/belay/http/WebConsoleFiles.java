@@ -78,6 +78,7 @@ final class WebConsoleFiles extends AllDirectives {
                     "what-if.js",
                     "links.js",
                     "capacity.js",
+                    "backup-jobs.js",
                     "words.js");
 
     /** The security policy forbids external resources, inline scripts and framing. */

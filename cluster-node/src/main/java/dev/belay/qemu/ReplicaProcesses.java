@@ -3,9 +3,11 @@ package dev.belay.qemu;
 import dev.belay.os.Await;
 import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
+import dev.belay.qemu.disk.ChangeMap;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replica.ChangeTracker;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.Manifest;
@@ -18,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
@@ -34,10 +37,13 @@ record ReplicaProcesses(
         LongSupplier leaseDeadline,
         Runnable throwIfAborted) {
     void start(Role role, List<String> command) throws IOException {
-        var environment =
-                role == Role.QEMU
-                        ? QemuCommand.environment(replica.spec(), Instant.now())
-                        : List.<String>of();
+        var environment = new ArrayList<String>();
+        if (role == Role.QEMU) {
+            environment.addAll(QemuCommand.environment(replica.spec(), Instant.now()));
+        }
+        environment.add(
+                ChangeMap.environmentVariable(
+                        ChangeTracker.mapsWrittenBy(role, settings, replica.spec())));
         launchWatched(
                 role,
                 () ->

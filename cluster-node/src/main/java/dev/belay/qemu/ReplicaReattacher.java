@@ -144,6 +144,9 @@ final class ReplicaReattacher {
                 .name("adopt " + replica.replicaId())
                 .start(() -> {
                     replica.leaseExemption().restore(context.packetFilter());
+                    if (!replica.manifest().hasAbandonedLocalDisks()) {
+                        replica.changes().reattach(context.settings());
+                    }
                     replica.connections().reattach(REATTACH_TIMEOUT);
                     member.filter(pairMember ->
                                     pairMember.state().stage() == PairState.Stage.SYNCING)

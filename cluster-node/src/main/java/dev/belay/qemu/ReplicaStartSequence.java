@@ -17,12 +17,14 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.migration.MigrationTarget;
+import dev.belay.qemu.mirror.PeerChangeMaps;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.pair.ChecksumProvider;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.BootIndexes;
+import dev.belay.qemu.replica.ChangeTracker;
 import dev.belay.qemu.replica.CloudInitSeedIso;
 import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.LibvirtGuest;
@@ -410,8 +412,8 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Exports a {@link FlushCounter} and disk checksums, so that the primary can copy only the
-     * blocks that differ. Also exports the list of {@link IntactDisks}.
+     * Exports a {@link FlushCounter}, the change maps and disk checksums, so that the primary can
+     * copy only the blocks that differ. Also exports the list of {@link IntactDisks}.
      */
     private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose)
             throws IOException {
@@ -421,6 +423,7 @@ final class ReplicaStartSequence {
                     .ifPresent(file -> exporterQmp.exportFile(IntactDisks.EXPORT_NAME, file));
         }
         FlushCounter.export(settings, replica, exporterQmp, clusterVersion);
+        PeerChangeMaps.export(settings, replica.spec(), exporterQmp);
         ChecksumProvider.offerForSync(settings, replica, exporterQmp, purpose);
     }
 
@@ -434,6 +437,10 @@ final class ReplicaStartSequence {
         replica.setAwaitingMigration(true);
         try {
             confined = confinement.shouldConfine();
+            // The other copy's disk has failed, so it may differ anywhere when it returns.
+            for (var map : ChangeTracker.mapsOf(settings, replica.spec()).values()) {
+                map.reset();
+            }
             replica.saveManifest(replica.manifest().withTaps(taps));
             createMutedTaps();
             throwIfAborted.run();
@@ -531,9 +538,11 @@ final class ReplicaStartSequence {
                 },
                 () -> {
                     preparer.prepare(spec, replicaId.epoch());
+                    replica.changes().open(settings, clusterVersion);
                     fileAccess.allowDisks(exportedDiskIndexes);
                 });
         throwIfAborted.run();
+        replica.changes().checkWriter(settings, Role.STORAGE);
         var storage = new StorageDaemon(settings, qmp.get());
         var port =
                 lockTimeout.isPositive()
@@ -587,6 +596,7 @@ final class ReplicaStartSequence {
         processes.attachWatchdog(replica.libvirt().launchQemu(directory, arguments));
         var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);
         LibvirtGuest.closePlaceholderDisks(qmp, directory);
+        replica.changes().checkWriter(settings, Role.QEMU);
         return qmp;
     }
 
@@ -604,6 +614,7 @@ final class ReplicaStartSequence {
         processes.start(Role.QEMU, command);
         var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);
         fileAccess.revokeStartupGrants();
+        replica.changes().checkWriter(settings, Role.QEMU);
         if (command.contains("-incoming")) {
             installation.requireExpectedAccelerator(
                     replica.replicaId(), new PairQmp(replica.replicaId(), () -> qmp));
@@ -624,8 +635,11 @@ final class ReplicaStartSequence {
     private void rollBack() {
         try {
             cleaner.killAndRemove(replica.files(), Optional.of(replica.manifest()));
+            replica.changes().close();
             replica.files().delete();
         } catch (IOException | RuntimeException e) {
+            replica.changes().stop();
+
             // The manifest is kept, so that a later cleanup can find the leftovers.
             log.error("{}: cleanup failed", replica.replicaId(), e);
         }

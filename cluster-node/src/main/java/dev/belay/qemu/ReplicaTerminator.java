@@ -114,6 +114,7 @@ final class ReplicaTerminator {
         }
         files.delete();
         if (replica != null) {
+            replica.changes().stop();
             pairs.onReplicaExited(replica.replicaId());
             context.replicas().remove(replica);
         }
@@ -158,6 +159,7 @@ final class ReplicaTerminator {
         try {
             removeEphemeralDiskOverlays();
             context.diskCopies().removeStaleOverlays();
+            context.diskCopies().sealChangeMaps();
         } catch (IOException e) {
             log.warn("Could not remove stale VM files from {}", context.settings().disksDir(), e);
         }

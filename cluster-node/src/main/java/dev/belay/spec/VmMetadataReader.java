@@ -20,7 +20,7 @@ public final class VmMetadataReader {
     public static final int MAX_LIST_ENTRIES = 16;
     private static final String LABEL_FORMAT_DESCRIPTION =
             "1 to 40 letters, digits, '.', '_' or '-'";
-    private static final Pattern LABEL_PATTERN = Pattern.compile("[\\p{L}\\p{N}._-]{1,40}");
+    public static final Pattern LABEL_PATTERN = Pattern.compile("[\\p{L}\\p{N}._-]{1,40}");
 
     private VmMetadataReader() {}
 

@@ -1,5 +1,6 @@
-// The page with all backup schedules, and with the backups of deleted VMs.
+// The page with all backup jobs and schedules, and with the backups of deleted VMs.
 import { loaded } from './background.js';
+import { jobSections } from './backup-jobs.js';
 import { backupItem, reference, removeSchedule, schedule } from './backups.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
@@ -7,21 +8,24 @@ import { headline } from './overview.js';
 import { currentTasks } from './tasks.js';
 import { item, items, operatesAllVms } from './ui.js';
 import { time } from './words.js';
+/** @import { Job, MissingVm, Target } from './backup-jobs.js' */
 /** @import { Backup, Plan } from './backups.js' */
 /** @import { Page, Session, Task } from './types.js' */
 
 /** @typedef {{vm: string, vmId: string, deleted: string, directories: string[]}} DeletedVm */
 
-export const needs = () => ({ tasks: 'tasks', plans: 'backups', deleted: 'backups/deleted' });
+export const needs = () => ({ tasks: 'tasks', plans: 'backups', deleted: 'backups/deleted', jobs: 'backup-jobs', targets: 'backup-targets', missing: 'backups/missing' });
 
-export function view(/** @type {Page & {tasks: Task[], plans: Plan[], deleted: DeletedVm[]}} */ { overview, me, name, tasks, plans, deleted }) {
+/** @param {Page & {tasks: Task[], plans: Plan[], deleted: DeletedVm[], jobs: Job[], targets: Target[], missing: MissingVm[]}} page */
+export function view({ overview, me, name, tasks, plans, deleted, jobs, targets, missing }) {
   const selected = deleted.find((vm) => vm.vmId === name);
   const exists = (/** @type {string} */ vm) => overview.vms.some((other) => other.name === vm);
   return html`${headline('quiet', '≡', 'Backups', "An existing VM's backups and snapshots are on its own page.")}
     ${currentTasks(tasks.filter((task) => task.operation === 'restoreVm'), me)}
     ${selected ? backupsOf(selected, me, exists(selected.vm)) : nothing}
+    ${jobSections(jobs, targets, missing, me)}
     <section id="deleted"><h2>Deleted VMs</h2>${items(deleted.map(deletedItem), 'No deleted VM has left backups or snapshots.')}</section>
-    <section id="schedules"><h2>Schedules</h2>${items(plans.map((plan) => planItem(plan, me, exists(plan.vm))), 'No backups are scheduled.')}</section>`;
+    <section id="schedules"><h2>Schedules</h2>${items(plans.map((plan) => planItem(plan, me, exists(plan.vm))), 'No VM has a schedule of its own.')}</section>`;
 }
 
 const deletedItem = (/** @type {DeletedVm} */ { vm, vmId, deleted, directories }) =>

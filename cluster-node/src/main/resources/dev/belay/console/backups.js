@@ -19,7 +19,7 @@ const SHOWN = 5;
 export const backups = (vm, me, tasks, plans) => {
   const plan = plans.find((one) => one.vm === vm.name);
   return html`<section id="backups"><h2>Backups and snapshots</h2>
-    <p>${plan ? schedule(plan) : 'No backups are scheduled.'}</p>
+    <p>${plan ? schedule(plan) : html`It has no schedule of its own. See also the <a href="#/backups">backup jobs</a>.`}</p>
     ${plan?.failed ? html`<p class="refusal">The last scheduled backup failed: ${plan.failed.remark}</p>` : nothing}
     <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing} ${mayOrder(me) && vm.state === 'Stopped' && isFromBackup(vm) ? undo(vm) : nothing}</p>
     ${currentTasks(tasks.filter((task) => task.vm === vm.name), me)}

@@ -432,6 +432,144 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /backups/catalog:
+    get:
+      tags: [VMs]
+      operationId: listBackupCatalog
+      x-role: viewer
+      summary: List the backups of all existing and deleted VMs
+      description: >-
+        Up to 200 for each VM and server. Backups that only an unreachable server has are missing.
+      parameters:
+        - {name: target, in: query, description: Only this target, schema: {type: string}}
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/CatalogEntry'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backups/missing:
+    get:
+      tags: [VMs]
+      operationId: listMissingBackups
+      x-role: viewer
+      summary: List the VMs without a backup, or without a job or schedule
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/VmWithoutBackup'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-targets:
+    get:
+      tags: [VMs]
+      operationId: listBackupTargets
+      x-role: viewer
+      summary: List backup targets
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupTarget'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-targets/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    put:
+      tags: [VMs]
+      operationId: setBackupTarget
+      x-role: admin
+      summary: Add or replace a backup target
+      description: >-
+        The jobs of a changed target run at once.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/BackupTargetSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/BackupTargetSettings'}}
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupTarget'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [VMs]
+      operationId: removeBackupTarget
+      x-role: admin
+      summary: Remove a target that no job uses. Its backups are kept
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupTarget'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-jobs:
+    get:
+      tags: [VMs]
+      operationId: listBackupJobs
+      x-role: viewer
+      summary: List backup jobs and their latest results
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-jobs/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    put:
+      tags: [VMs]
+      operationId: setBackupJob
+      x-role: operator
+      summary: Add or replace a backup job
+      description: >-
+        A new or changed job runs at once. Requires the operator role for all VMs.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/BackupJobSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/BackupJobSettings'}}
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [VMs]
+      operationId: removeBackupJob
+      x-role: operator
+      summary: Remove a backup job. Its backups are kept
+      description: >-
+        Requires the operator role for all VMs.
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-jobs/{name}/run:
+    parameters: [{name: name, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    post:
+      tags: [VMs]
+      operationId: runBackupJob
+      x-role: operator
+      summary: Run a backup job now, in the background
+      description: >-
+        Requires the operator role for all VMs.
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /backups:
     get:
       tags: [VMs]
@@ -1955,6 +2093,74 @@ components:
         next: {type: string, format: date-time, description: Time of the next attempt. In the past while that backup is running or queued}
         saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest complete scheduled backup, or null if there is none yet'}
         failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt, if it failed'}
+    BackupTargetSettings:
+      type: object
+      required: [directory]
+      properties:
+        directory: {type: string, maxLength: 200, description: An absolute path on the servers}
+        repository: {type: string, maxLength: 200, description: A restic repository for off-site copies}
+        credentials: {type: string, maxLength: 200, description: The absolute path of a file on the servers with restic's environment. Required with a repository}
+    BackupTarget:
+      type: object
+      required: [name, directory, repository, credentials]
+      properties:
+        name: {type: string}
+        directory: {type: string}
+        repository: {type: string, nullable: true}
+        credentials: {type: string, nullable: true}
+    BackupJobSettings:
+      type: object
+      required: [target]
+      properties:
+        target: {type: string}
+        tag: {type: string, description: Omit it to select all VMs}
+        everyHours: {type: integer, format: int32, enum: [1, 2, 3, 4, 6, 8, 12, 24], default: 24}
+        at: {type: string, default: '03:00', description: The time of one of each day's runs}
+        zone: {type: string, default: UTC}
+        keepLast: {type: integer, format: int32, minimum: 1, maximum: 200, description: Defaults to the runs of one day}
+        keepDaily: {type: integer, format: int32, minimum: 0, maximum: 100, default: 7}
+        keepWeekly: {type: integer, format: int32, minimum: 0, maximum: 100, default: 4}
+        keepMonthly: {type: integer, format: int32, minimum: 0, maximum: 120, default: 3}
+    BackupJob:
+      type: object
+      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms]
+      properties:
+        name: {type: string}
+        target: {type: string}
+        tag: {type: string, nullable: true}
+        everyHours: {type: integer, format: int32}
+        at: {type: string}
+        zone: {type: string}
+        keepLast: {type: integer, format: int32}
+        keepDaily: {type: integer, format: int32}
+        keepWeekly: {type: integer, format: int32}
+        keepMonthly: {type: integer, format: int32}
+        vms: {type: array, items: {$ref: '#/components/schemas/BackupJobResult'}}
+    BackupJobResult:
+      type: object
+      required: [vm, next, saved, failed, copied, copyFailed]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        next: {type: string, nullable: true, format: date-time, description: Null until the VM has run}
+        saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest complete backup'}
+        failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt, if it failed'}
+        copied: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest complete off-site copy'}
+        copyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to copy, if it failed'}
+    CatalogEntry:
+      type: object
+      required: [vm, deleted, backups]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        deleted: {type: string, nullable: true, format: date-time}
+        backups: {type: array, items: {$ref: '#/components/schemas/Backup'}}
+    VmWithoutBackup:
+      type: object
+      required: [vm, hasBackup, scheduled, reason]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        hasBackup: {type: boolean}
+        scheduled: {type: boolean}
+        reason: {type: string}
     BackupTry:
       type: object
       nullable: true

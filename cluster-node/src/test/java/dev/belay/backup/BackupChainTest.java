@@ -3,12 +3,16 @@ package dev.belay.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.model.BackupContext;
+import dev.belay.model.BackupOptions;
+import dev.belay.model.CalendarRetention;
 import dev.belay.replica.RemovalGuard;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -159,5 +163,26 @@ class BackupChainTest {
                 .contains("web-2", "still needs");
         assertThat(BackupDirectory.listIn(backupRoot)).hasSize(3);
         assertThat(writer.prune(RemovalGuard.NONE).removed()).containsExactly("web-1", "web-2");
+    }
+
+    @Test
+    void jobPrunesHourlyBackupsButKeepsDailyOnes() throws IOException {
+        var options = BackupOptions.ofJob("all", new CalendarRetention(3, 0, 0, "UTC"));
+        var context = new BackupContext("a", "web1", options, List.of(), List.of(), List.of());
+        var backups = new TestBackups(backupRoot);
+        var times = List.of("01T01", "01T02", "02T01", "02T02", "03T01", "03T02");
+        for (int number = 0; number < times.size(); number++) {
+            backups.saveAndPrune("web-" + number, context, 0);
+            var manifest = backupDirectory(number).path().resolve(BackupDirectory.MANIFEST_FILE);
+            Files.writeString(
+                    manifest,
+                    Files.readString(manifest)
+                            .replaceFirst(
+                                    "\\d{4}-\\d\\d-\\d\\dT\\d\\d", "2020-01-" + times.get(number)));
+        }
+
+        backups.saveAndPrune("web-6", context, 1);
+
+        assertThat(backups.backupNames()).containsExactly("web-2", "web-4", "web-6");
     }
 }

@@ -3,6 +3,8 @@ package dev.belay.backup;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,6 +23,9 @@ public record TestBackups(Path target) {
             """
             {"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "image": "root.qcow2", "format": "qcow2", "sizeMiB": 0}]}
             """;
+
+    public static final DiskSpec DISK =
+            new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 0);
 
     public static BackupContext context(String clusterId, String vmId, String series) {
         return new BackupContext(

@@ -19,6 +19,8 @@ import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.feature.access.AccessResource;
 import dev.belay.feature.access.SessionResource;
 import dev.belay.feature.backup.BackupCatalog;
+import dev.belay.feature.backup.BackupInventoryResource;
+import dev.belay.feature.backup.BackupJobResource;
 import dev.belay.feature.backup.BackupPlanResource;
 import dev.belay.feature.drill.DrillPlanResource;
 import dev.belay.feature.drill.DrillView;
@@ -166,6 +168,11 @@ class OpenApiTest {
                 Arguments.of("OutdatedCopy", OutdatedCopiesView.Copy.class),
                 Arguments.of("DiskFile", DiskFileView.class),
                 Arguments.of("BackupPlan", BackupPlanResource.BackupPlanView.class),
+                Arguments.of("BackupTarget", BackupJobResource.TargetView.class),
+                Arguments.of("BackupJob", BackupJobResource.JobView.class),
+                Arguments.of("BackupJobResult", BackupJobResource.VmResultView.class),
+                Arguments.of("CatalogEntry", BackupInventoryResource.CatalogEntry.class),
+                Arguments.of("VmWithoutBackup", BackupInventoryResource.VmWithoutBackup.class),
                 Arguments.of("BackupTry", BackupPlan.BackupAttempt.class),
                 Arguments.of("Image", ImageResource.ImageView.class),
                 Arguments.of("LackingServer", ImageResource.MissingCopy.class),

@@ -45,7 +45,7 @@ class RealDiskComparisonTest {
     private static final int MIB = 1 << 20;
     private static final int DATA_MIB = 48;
     private static final Pattern COMPARISON_STEP =
-            Pattern.compile("compared the disks and copied the (\\d+) KiB that differed");
+            Pattern.compile("compared .* and copied the (\\d+) KiB that differed.*");
 
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;

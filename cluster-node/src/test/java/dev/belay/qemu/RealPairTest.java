@@ -578,7 +578,8 @@ class RealPairTest {
         lab.start(lab.b, 3);
         assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
-                .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
+                .containsExactlyInAnyOrder(
+                        "root.raw", "root.raw.changes", "filled.json", "since.json", "flushes");
     }
 
     /** Writes after the takeover must not be overwritten with the older data in the overlays. */
@@ -614,7 +615,8 @@ class RealPairTest {
         lab.start(lab.b, 3);
         assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
-                .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
+                .containsExactlyInAnyOrder(
+                        "root.raw", "root.raw.changes", "filled.json", "since.json", "flushes");
     }
 
     /**
@@ -920,7 +922,14 @@ class RealPairTest {
                     .doesNotContain(TapNames.of(server.settings).filterTableName());
             assertThat(server.settings.disksDir().resolve("legs/web").toFile().list())
                     .contains("root.raw")
-                    .isSubsetOf("root.raw", "filled.json", "base.json", "since.json", "flushes");
+                    .isSubsetOf(
+                            "root.raw",
+                            "root.raw.changes",
+                            "root.raw.closed",
+                            "filled.json",
+                            "base.json",
+                            "since.json",
+                            "flushes");
         }
     }
 }

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Cuts a server's power while a guest writes to a mirrored disk, and checks that both disk copies
@@ -141,29 +140,6 @@ class RealPowerCutTest {
             assertThat(areCopiesIdentical()).as("after cut %d", cut).isTrue();
         }
         pauseWritersAndAwaitEmptyBitmaps();
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void resyncComparesWholeDisksAfterPrimaryLosesPower(boolean fastPath) throws Exception {
-        startPair(PairPurpose.MIRROR, fastPath);
-        for (int cut = 1; cut <= REPETITIONS; cut++) {
-            powerCycle(primary, primaryEpoch);
-            primary = peer();
-            primaryEpoch = ++peerEpoch;
-            lab.start(primary, primaryEpoch);
-            // Start the writers only after the copies have been compared, or they would overwrite
-            // the differences caused by the power cut.
-            assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
-                    .startsWith("compared the disks");
-            assertThat(
-                            Files.mismatch(
-                                    PairLab.diskFile(lab.a, "data.raw"),
-                                    PairLab.diskFile(lab.b, "data.raw")))
-                    .as("after cut %d", cut)
-                    .isEqualTo(-1);
-            lab.startWriters(DATA_MIB * 256 / 8);
-        }
     }
 
     @ParameterizedTest

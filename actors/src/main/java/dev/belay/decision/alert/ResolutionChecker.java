@@ -3,6 +3,7 @@ package dev.belay.decision.alert;
 import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.status.BackupJobConcerns;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
@@ -46,6 +47,9 @@ public record ResolutionChecker(
     public Optional<Transition> outcome(Concern concern) {
         if (!cluster.isCurrent() || !cluster.view().quorum().hasQuorum()) {
             return STILL_OPEN;
+        }
+        if (concern.id().startsWith(BackupJobConcerns.ID_PREFIX)) {
+            return RESOLVED;
         }
         var subject = concern.id().split("/", -1)[1];
         return switch (concern.kind()) {

@@ -32,20 +32,6 @@ public record BackupPlan(
     public static final Duration OVERDUE_AFTER = Duration.ofHours(12);
 
     /**
-     * The delay before the first retry. It doubles with each failure, because every attempt may
-     * fill up the target storage.
-     */
-    private static final Duration INITIAL_BACKOFF = Duration.ofMinutes(5);
-
-    private static final int MAX_BACKOFF_DOUBLINGS = 8;
-
-    /**
-     * A timestamp that lies more than this far in the future comes from a wrong clock, and must not
-     * delay backups.
-     */
-    private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
-
-    /**
      * The target directory and time of day of a daily backup.
      *
      * @param keep how many backups to retain, or 0 to retain all
@@ -86,21 +72,25 @@ public record BackupPlan(
             @WireName("began") Instant startedAt,
             @WireName("ended") Instant endedAt,
             @WireName("folder") Optional<String> directory,
-            @WireName("remark") String detail) {
-        private boolean hasPlausibleTime(Instant now) {
-            return endedAt.isBefore(now.plus(MAX_CLOCK_SKEW));
-        }
-    }
+            @WireName("remark") String detail) {}
 
     public static BackupPlan of(VmName vm, DailySchedule schedule, Instant createdAt) {
         return new BackupPlan(vm, schedule, createdAt, Optional.empty(), Optional.empty(), 0);
     }
 
     BackupPlan withAttempt(BackupAttempt attempt) {
-        return attempt.directory().isPresent()
-                ? new BackupPlan(vm, schedule, createdAt, Optional.of(attempt), Optional.empty(), 0)
-                : new BackupPlan(
-                        vm, schedule, createdAt, lastSuccess, Optional.of(attempt), failures + 1);
+        var attempts = attempts().with(attempt);
+        return new BackupPlan(
+                vm,
+                schedule,
+                createdAt,
+                attempts.lastSuccess(),
+                attempts.lastFailure(),
+                attempts.failures());
+    }
+
+    private Attempts attempts() {
+        return new Attempts(createdAt, lastSuccess, lastFailure, failures);
     }
 
     /** Returns whether both plans stem from the same scheduling request, ignoring their results. */
@@ -109,36 +99,20 @@ public record BackupPlan(
     }
 
     public boolean isLatestAttempt(BackupAttempt attempt) {
-        return lastFailure.or(() -> lastSuccess).filter(attempt::equals).isPresent();
+        return attempts().isLatest(attempt);
     }
 
     /** Returns when the next backup is due, which may be far in the past. */
     public Instant dueAt(Instant now) {
-        return lastSuccess
-                .filter(attempt -> attempt.hasPlausibleTime(now))
-                .map(attempt -> schedule.nextRunAfter(attempt.startedAt()))
-                .orElse(createdAt.isAfter(now) ? now : createdAt);
+        return attempts().dueAt(now, schedule::nextRunAfter);
     }
 
     /** Returns the earliest time of the next attempt, including any backoff after a failure. */
     public Instant nextAttemptAt(Instant now) {
-        return lastFailure
-                .filter(attempt -> attempt.hasPlausibleTime(now))
-                .map(this::retryAt)
-                .orElseGet(() -> dueAt(now));
-    }
-
-    private Instant retryAt(BackupAttempt attempt) {
-        var backoffEnd =
-                attempt.endedAt()
-                        .plus(
-                                INITIAL_BACKOFF.multipliedBy(
-                                        1L << Math.min(failures - 1, MAX_BACKOFF_DOUBLINGS)));
-        var nextScheduledRun = schedule.nextRunAfter(attempt.endedAt());
-        return backoffEnd.isBefore(nextScheduledRun) ? backoffEnd : nextScheduledRun;
+        return attempts().nextAttemptAt(now, schedule::nextRunAfter);
     }
 
     public boolean needsAttention(Instant now) {
-        return lastFailure.isPresent() || now.isAfter(dueAt(now).plus(OVERDUE_AFTER));
+        return attempts().needsAttention(now, schedule::nextRunAfter);
     }
 }

@@ -1,7 +1,17 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.CalendarRetention;
+import java.time.DayOfWeek;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
 import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
@@ -14,6 +24,10 @@ public final class Retention {
      * Limits the removals so that the list of removed names fits into one message between nodes.
      */
     private static final int MAX_REMOVED = 500;
+
+    private static final int DAY = 0;
+    private static final int WEEK = 1;
+    private static final int MONTH = 2;
 
     private Retention() {}
 
@@ -37,5 +51,62 @@ public final class Retention {
                                 .thenComparingLong(sequenceNumber))
                 .limit(Math.clamp(olderBackups.size() + 1L - keepCount, 0, MAX_REMOVED))
                 .toList();
+    }
+
+    /**
+     * Returns the backups that the calendar keeps.
+     *
+     * @param backups oldest first
+     */
+    public static <B> Set<B> selectByCalendar(
+            List<B> backups, CalendarRetention retention, Function<B, Instant> createdAt) {
+        var counts = List.of(retention.days(), retention.weeks(), retention.months());
+        var kept = new HashSet<B>();
+        for (int level = 0; level < counts.size(); level++) {
+            var firstByPeriod = new LinkedHashMap<LocalDate, B>();
+            for (var backup : backups) {
+                firstByPeriod.putIfAbsent(
+                        periodsOf(createdAt.apply(backup), retention).get(level), backup);
+            }
+            firstByPeriod.sequencedValues().reversed().stream()
+                    .limit(counts.get(level))
+                    .forEach(kept::add);
+        }
+        return kept;
+    }
+
+    /**
+     * Chooses a parent so that a long-lived backup never depends on a short-lived one. A day's
+     * first backup builds on the previous day's first, a week's first on the previous week's first,
+     * and a month's first is a full backup.
+     *
+     * @param chain the newest backup and those that it depends on, oldest first
+     */
+    public static <B> Optional<B> selectParent(
+            List<B> chain,
+            CalendarRetention retention,
+            Function<B, Instant> createdAt,
+            Instant now) {
+        var current = periodsOf(now, retention);
+        var previous = periodsOf(createdAt.apply(chain.getLast()), retention);
+        if (!current.get(MONTH).equals(previous.get(MONTH))) {
+            return Optional.empty();
+        }
+        if (current.equals(previous)) {
+            return Optional.of(chain.getLast());
+        }
+        int level = current.get(WEEK).equals(previous.get(WEEK)) ? DAY : WEEK;
+        return chain.stream()
+                .filter(backup ->
+                        periodsOf(createdAt.apply(backup), retention)
+                                .get(level)
+                                .equals(previous.get(level)))
+                .findFirst();
+    }
+
+    /** Returns the dates on which the day, the week and the month begin. */
+    private static List<LocalDate> periodsOf(Instant time, CalendarRetention retention) {
+        var day = LocalDate.ofInstant(time, ZoneId.of(retention.zone()));
+        return List.of(day, day.with(DayOfWeek.MONDAY), day.withDayOfMonth(1));
     }
 }

@@ -142,7 +142,7 @@ public record BackupList(Session session) {
         return !row.path("servers").isEmpty();
     }
 
-    private static void formatForTable(ObjectNode row) {
+    static void formatForTable(ObjectNode row) {
         for (var field : List.of("created", "deleted")) {
             if (row.has(field)) {
                 row.put(field, row.path(field).asText().replaceFirst("\\.\\d+", ""));

@@ -192,7 +192,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
 
     private static String summary(BackupDirectory backup, BackupVerification verification) {
         var noChecksumsMessage =
-                "all files are present, but there are no checksums (created by Belay 0.2.0, or backup.json was removed)";
+                "all files are present, but there are no checksums (a snapshot made with reflinks, created by Belay 0.2.0, or backup.json was removed)";
         return switch (verification.result()) {
             case INTACT ->
                     "intact, all checksums match"

@@ -53,7 +53,7 @@ final class VmBackupsCommand extends VmSubcommand {
     private static void printSchedules(PrintWriter out, JsonNode schedules) {
         if (schedules.isEmpty()) {
             out.println(
-                    "No backups are scheduled. To schedule one: belay vm backup <name> --to <directory> --every day");
+                    "No backups are scheduled for single VMs. To schedule one: belay vm backup <name> --to <directory> --every day. For backup jobs: belay backup jobs");
             return;
         }
         var rows = ApiClient.MAPPER.createArrayNode();

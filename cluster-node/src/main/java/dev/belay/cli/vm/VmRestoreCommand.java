@@ -178,7 +178,7 @@ final class VmRestoreCommand extends VmSubcommand {
             case UNVERIFIABLE ->
                     session.err()
                             .println(
-                                    "WARNING: This backup has no checksums, so damage cannot be detected. Belay 0.2.0 did not write checksums.");
+                                    "WARNING: This backup has no checksums, so damage cannot be detected. Snapshots made with reflinks and backups of Belay 0.2.0 have none.");
             case DAMAGED ->
                     throw new CliException(
                             "The backup is damaged: %s. Nothing was changed."

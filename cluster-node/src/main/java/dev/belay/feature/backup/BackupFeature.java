@@ -1,6 +1,9 @@
 package dev.belay.feature.backup;
 
 import dev.belay.cluster.BackupHistory;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.status.BackupJobConcerns;
+import dev.belay.decision.status.Concern;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.vm.BackupPins;
@@ -9,6 +12,7 @@ import dev.belay.http.Resource;
 import dev.belay.http.TaskRegistry;
 import dev.belay.os.PeriodicTask;
 import java.time.Clock;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -41,10 +45,32 @@ public final class BackupFeature {
                         node.settings().self().name());
         var removalGuard = new LockingBackupRemovalGuard(node.reader(), node.entities());
         node.inspector().ifPresent(inspector -> inspector.backups().setRemovalGuard(removalGuard));
+        var jobBackups = new JobRunner(node, withTaskTracking(backupStarter, node.tasks()), false);
+        var offsiteCopies = new JobRunner(node, backupStarter, true);
+        node.statusSources().addConcernSource(() -> jobConcerns(node));
         return new Feature(
                 api -> resources(api, backupStarter, history, snapshotRecorder),
-                new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll),
+                new PeriodicTask(
+                        "daily-backups",
+                        "run scheduled backups",
+                        () -> {
+                            scheduler.poll();
+                            jobBackups.poll();
+                        }),
+                new PeriodicTask("offsite-copies", "copy backups off site", offsiteCopies::poll),
                 new BackupReconciler(node, snapshotRecorder).task());
+    }
+
+    /** A node that lags behind would report results that are long outdated. */
+    private static List<Concern> jobConcerns(NodeContext node) {
+        var results = node.model().backupHistory().jobs().all();
+        return results.isEmpty() || !node.reader().isCaughtUp()
+                ? List.of()
+                : BackupJobConcerns.of(
+                        node.reader().state(Singletons.BACKUP_JOBS),
+                        results,
+                        node.reader().vms(),
+                        Instant.now());
     }
 
     private static BackupService withTaskTracking(BackupService backupService, TaskRegistry tasks) {
@@ -72,6 +98,8 @@ public final class BackupFeature {
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),
+                new BackupJobResource(api, history.jobs()),
+                new BackupInventoryResource(api, catalog, history.owners()),
                 new BackupPinResource(new BackupPins(api)),
                 snapshotResource,
                 new RestoreResource(api, snapshotResource, history));

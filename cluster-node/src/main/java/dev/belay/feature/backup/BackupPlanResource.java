@@ -25,6 +25,7 @@ import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.Instant;
+import java.time.LocalTime;
 import java.util.List;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -133,6 +134,16 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                 text -> text.startsWith("/")),
                         expectedFormat);
         int keepCount = fields.number("keep", 1, BackupResource.MAX_KEEP_COUNT, Optional.of(0));
+        var time = parseTimeOfDay(fields);
+        return new DailySchedule(
+                directory,
+                keepCount,
+                time.getHour(),
+                time.getMinute(),
+                fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"));
+    }
+
+    static LocalTime parseTimeOfDay(FieldReader fields) {
         var hourAndMinute =
                 fields.text(
                                 "at",
@@ -141,12 +152,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                 text -> text.matches(Amounts.TIME_OF_DAY_REGEX))
                         .orElse(DEFAULT_TIME_OF_DAY)
                         .split(":", -1);
-        return new DailySchedule(
-                directory,
-                keepCount,
-                Integer.parseInt(hourAndMinute[0]),
-                Integer.parseInt(hourAndMinute[1]),
-                fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"));
+        return LocalTime.of(Integer.parseInt(hourAndMinute[0]), Integer.parseInt(hourAndMinute[1]));
     }
 
     private HttpResponse submit(Caller caller, PlanBackups command) {

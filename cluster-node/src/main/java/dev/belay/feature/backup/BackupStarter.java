@@ -105,7 +105,7 @@ record BackupStarter(
                                         new VmQueries(reader, servers)::openGuestStreams, system)
                                 .withFrozenFileSystems(
                                         state,
-                                        options.series().equals(BackupOptions.DAILY.series()),
+                                        options.runsUnattended(),
                                         () -> startOnFirstAvailable(jobs));
         boolean usesVss = !isStopped && spec.guestAgent() && spec.guestOs() == GuestOs.WINDOWS;
         var replyWithVssWarning =

@@ -143,24 +143,27 @@ public final class Backup {
                 .startsWith(settings.disksDir().toAbsolutePath());
     }
 
-    private void run(Map<String, RawDisk> disks, RemovalGuard removalGuard, BulkQueue queue) {
+    private void run(List<SourceDisk> disks, RemovalGuard removalGuard, BulkQueue queue) {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
         if (isTargetInDisksDirectory()) {
             Threads.daemon("backup-space")
                     .start(() ->
                             SnapshotHandle.watchFreeSpace(settings, workerExited, this::abort));
         }
-        try (var acquiredSlot = acquireSlot(queue)) {
-            queueSlot.complete(acquiredSlot);
+        try {
             writer.assignSequenceNumber();
             writer.removeAbandonedBackups();
-            copy(disks);
+            copy(disks, queue);
             source.release();
             var qemuImg = new QemuImg(settings, this::checkAbortAndRecordProgress);
             long bytes =
-                    disks.keySet().stream()
-                            .mapToLong(disk -> qemuImg.dataBytes(disk, writer.imagePath(disk)))
-                            .sum();
+                    writer.knownRestoredBytes()
+                            .orElseGet(() ->
+                                    disks.stream()
+                                            .map(disk -> disk.spec().name())
+                                            .mapToLong(disk ->
+                                                    qemuImg.dataBytes(disk, writer.imagePath(disk)))
+                                            .sum());
             writer.complete(
                     bytes,
                     bytesRead -> {
@@ -193,6 +196,7 @@ public final class Backup {
                             abortReason.isEmpty() ? describeFailure(job, e) : abortReason));
             writer.discard();
         } finally {
+            var _ = queueSlot.thenAccept(BulkQueue.Slot::close);
             workerExited.countDown();
         }
     }
@@ -250,10 +254,16 @@ public final class Backup {
         source.requireUnchanged();
     }
 
-    private void copy(Map<String, RawDisk> disks) throws IOException {
+    private void copy(List<SourceDisk> disks, BulkQueue queue) throws IOException {
         try {
-            new BackupDiskCopier(settings, writer, reporter, this::recordProgressAndCheckSource)
-                    .run(disks);
+            if (!new BackupDiskCloner(
+                            settings, writer, reporter, this::recordProgressAndCheckSource)
+                    .tryRun(disks)) {
+                queueSlot.complete(acquireSlot(queue));
+                new BackupDiskCopier(settings, writer, reporter, this::recordProgressAndCheckSource)
+                        .run(disks);
+            }
+            recordProgressAndCheckSource();
         } catch (HypervisorException e) {
             recordProgressAndCheckSource();
             source.diagnoseCopyFailure().ifPresent(this::abort);
@@ -277,8 +287,7 @@ public final class Backup {
     private static String describeFailure(BackupJob job, Exception failure) {
         var reason = String.valueOf(failure.getMessage());
         var target = Path.of(job.parameters().directory()).resolveSibling("");
-        // Match on the text, because neither Java nor qemu-img exposes errno.
-        if (reason.contains("No space left") || reason.contains("quota exceeded")) {
+        if (BackupTarget.isFull(failure)) {
             return "Not enough free space in %s on %s. Free up space or choose another directory. Older backups are removed only after the new one is complete."
                     .formatted(target, job.disks().server());
         }

@@ -9,16 +9,16 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
  * Copies a snapshot of a VM's disks into a backup. An incremental backup depends on a chain of
- * earlier backups, which must be verified. Verifying during the copy shortens the job, so the
- * snapshot can be released sooner. All methods block.
+ * earlier backups. If it has to compare a whole disk, or the chain was touched, it verifies the
+ * chain. Verifying during the copy shortens the job, so the snapshot can be released sooner. All
+ * methods block.
  */
 final class BackupDiskCopier {
     /**
@@ -27,7 +27,14 @@ final class BackupDiskCopier {
      */
     static final int COPY_PHASE_PERCENT = 90;
 
-    private record Disk(String name, RawDisk source, DataMap dataMap) {}
+    /**
+     * If a disk is tracked, its map has the changed chunks. Otherwise, it has all chunks with data.
+     */
+    private record Disk(SourceDisk source, DataMap dataMap, boolean isTracked) {
+        String name() {
+            return source.spec().name();
+        }
+    }
 
     private final BackupWriter writer;
     private final BackupImages images;
@@ -53,21 +60,55 @@ final class BackupDiskCopier {
     /**
      * Copies the disks, and starts over with a full backup if the chain turns out to be damaged.
      */
-    void run(Map<String, RawDisk> sources) throws IOException {
+    void run(List<SourceDisk> sources) throws IOException {
         reporter.reportBytes(0, 0);
-        var disks = new ArrayList<Disk>();
-        for (var source : new TreeMap<>(sources).entrySet()) {
-            disks.add(
-                    new Disk(
-                            source.getKey(),
-                            source.getValue(),
-                            images.readDataMap(source.getValue())));
+        for (var source : sources) {
+            source.changes()
+                    .ifPresent(changes ->
+                            writer.setBaselines(source.spec().name(), changes.baselines()));
         }
         writer.chooseParent();
-        var damage = copyWhileVerifyingChain(disks);
+        var damage = copyWhileVerifyingChain(plan(sources));
         if (damage.isPresent()) {
             reporter.send(ProgressLine.ofWarning(damage.get()));
-            copy(disks);
+            copy(plan(sources));
+        }
+    }
+
+    private List<Disk> plan(List<SourceDisk> sources) throws IOException {
+        var disks = new ArrayList<Disk>();
+        for (var source : sources) {
+            var changes = findChanges(source);
+            disks.add(
+                    new Disk(
+                            source,
+                            changes.isPresent()
+                                    ? changes.get()
+                                    : images.readDataMap(source.image()),
+                            changes.isPresent()));
+        }
+        disks.sort(Comparator.comparing(Disk::name));
+        return disks;
+    }
+
+    private Optional<DataMap> findChanges(SourceDisk source) {
+        var name = source.spec().name();
+        if (writer.backingImage(name).isEmpty() || source.spec().isFirmwareStorage()) {
+            return Optional.empty();
+        }
+        try {
+            var changes =
+                    source.changes()
+                            .orElseThrow(() ->
+                                    new IOException(
+                                            "it has no usable change map. Tracking begins when the VM next starts or migrates"));
+            return Optional.of(DataMap.of(changes.since(writer.parentBaselines(name))));
+        } catch (IOException e) {
+            reporter.send(
+                    ProgressLine.ofWarning(
+                            "disk '%s' is read in full, because %s"
+                                    .formatted(name, e.getMessage())));
+            return Optional.empty();
         }
     }
 
@@ -76,6 +117,23 @@ final class BackupDiskCopier {
      * unusable.
      */
     private Optional<String> copyWhileVerifyingChain(List<Disk> disks) throws IOException {
+        if (disks.stream()
+                        .allMatch(disk ->
+                                disk.isTracked() || disk.source().spec().isFirmwareStorage())
+                && writer.isParentUntouched()) {
+            try {
+                if (!copy(disks)) {
+                    writer.markUnchanged();
+                }
+                return Optional.empty();
+            } catch (HypervisorException e) {
+                if (BackupTarget.isFull(e)) {
+                    throw e;
+                }
+                return Optional.of(
+                        writer.verifyParent(this::reportVerification).orElseThrow(() -> e));
+            }
+        }
         try (var chainCheck = new BackgroundVerification(writer::verifyParent)) {
             boolean changed;
             try {
@@ -115,12 +173,27 @@ final class BackupDiskCopier {
                                     totalBytes);
             var image = writer.imagePath(disk.name());
             var backingImage = writer.backingImage(disk.name());
-            if (backingImage.isPresent()) {
+            if (disk.isTracked() && backingImage.isEmpty()) {
+                // The chain has just been found damaged, so the copy starts over.
+                return true;
+            } else if (disk.isTracked()) {
+                changed |=
+                        images.saveTrackedChanges(
+                                disk.source().image(),
+                                disk.dataMap(),
+                                backingImage.orElseThrow(),
+                                image,
+                                progress);
+            } else if (backingImage.isPresent()) {
                 changed |=
                         images.saveChanges(
-                                disk.source(), disk.dataMap(), backingImage.get(), image, progress);
+                                disk.source().image(),
+                                disk.dataMap(),
+                                backingImage.get(),
+                                image,
+                                progress);
             } else {
-                images.saveWholeDisk(disk.source(), disk.dataMap(), image, progress);
+                images.saveWholeDisk(disk.source().image(), disk.dataMap(), image, progress);
                 changed = true;
             }
             copiedBytes += disk.dataMap().dataBytes();

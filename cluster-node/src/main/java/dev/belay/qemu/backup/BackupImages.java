@@ -7,12 +7,16 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.function.LongConsumer;
 
 /** Writes the compressed images of a backup with qemu-img. All methods block. */
 final class BackupImages {
     /** The largest disk that qcow2's tables can address with 4 KiB clusters. */
     private static final long SMALL_CLUSTER_MAX_DISK_BYTES = 4L << 40;
+
+    /** So many changes may be mostly holes, because a TRIM of free space counts as a write. */
+    private static final long HOLE_SEARCH_THRESHOLD_BYTES = 8L << 30;
 
     private static final String ZSTD = "compression_type=zstd";
 
@@ -52,12 +56,11 @@ final class BackupImages {
     }
 
     /**
-     * Saves only the blocks that differ from an earlier image. QEMU's dirty bitmaps cannot identify
-     * those blocks, because the bitmaps do not survive a failover.
+     * Saves only the blocks that differ from an earlier image.
      *
-     * <p>Instead, this method creates an empty overlay of the disk and rebases the overlay onto the
-     * earlier image. Rebasing compares the disk with that image, and copies the differences into
-     * the overlay. A temporary {@link ChunkOverlayImage} makes the comparison skip chunks that are
+     * <p>This method creates an empty overlay of the disk and rebases the overlay onto the earlier
+     * image. Rebasing compares the disk with that image, and copies the differences into the
+     * overlay. A temporary {@link ChunkOverlayImage} makes the comparison skip chunks that are
      * empty in both.
      *
      * @param base the path of the earlier image, relative to the new file's directory
@@ -66,8 +69,37 @@ final class BackupImages {
     boolean saveChanges(
             RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer onBytesSaved)
             throws IOException {
-        var baseMap = readDataMap(target.resolveSibling(base).toString(), "qcow2");
-        var chunksToCompare = dataMap.union(baseMap);
+        var baseMap = readBaseMap(base, target);
+        return saveDifferences(disk, dataMap, dataMap.union(baseMap), base, target, onBytesSaved)
+                || baseMap.imageSize() != dataMap.imageSize();
+    }
+
+    /**
+     * Works like {@link #saveChanges}, but reads only the chunks that were written since the
+     * earlier image.
+     */
+    boolean saveTrackedChanges(
+            RawDisk disk, DataMap changes, Path base, Path target, LongConsumer onBytesSaved)
+            throws IOException {
+        var chunks = changes.chunks();
+        if (changes.dataBytes() > HOLE_SEARCH_THRESHOLD_BYTES) {
+            chunks.and(readDataMap(disk).union(readBaseMap(base, target)));
+        }
+        return saveDifferences(disk, changes, chunks, base, target, onBytesSaved);
+    }
+
+    private DataMap readBaseMap(Path base, Path target) throws IOException {
+        return readDataMap(target.resolveSibling(base).toString(), "qcow2");
+    }
+
+    private boolean saveDifferences(
+            RawDisk disk,
+            DataMap dataMap,
+            BitSet chunksToCompare,
+            Path base,
+            Path target,
+            LongConsumer onBytesSaved)
+            throws IOException {
         long bytesToCompare =
                 Math.clamp(
                         (long) chunksToCompare.cardinality() << DataMap.CHUNK_BITS,
@@ -108,8 +140,7 @@ final class BackupImages {
                                                 / bytesToCompare);
                         onBytesSaved.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
-            return Files.size(target) > emptyImageBytes
-                    || baseMap.imageSize() != dataMap.imageSize();
+            return Files.size(target) > emptyImageBytes;
         } finally {
             Files.deleteIfExists(chunkOverlayFile);
         }

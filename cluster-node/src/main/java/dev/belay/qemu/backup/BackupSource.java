@@ -1,7 +1,7 @@
 package dev.belay.qemu.backup;
 
 import java.io.IOException;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -11,9 +11,8 @@ public interface BackupSource {
      * Captures the point-in-time state of the disks.
      *
      * @param onUnavailable receives the reason if the disks later become unavailable
-     * @return the disks by name
      */
-    Map<String, RawDisk> open(Consumer<String> onUnavailable) throws IOException;
+    List<SourceDisk> open(Consumer<String> onUnavailable) throws IOException;
 
     /** Throws if the data read so far may not match the captured state. */
     void requireUnchanged();

@@ -111,6 +111,12 @@ final class BackupTarget {
         return mount;
     }
 
+    /** Matches on the text, because neither Java nor qemu-img exposes errno. */
+    static boolean isFull(Exception failure) {
+        var reason = String.valueOf(failure.getMessage());
+        return reason.contains("No space left") || reason.contains("quota exceeded");
+    }
+
     static BackupMountCheck mountCheck(Path target, Mount currentMount) {
         return new BackupMountCheck(
                 target.toString(),

@@ -1,11 +1,9 @@
 package dev.belay.qemu.backup;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import dev.belay.qemu.disk.Qcow2Tables;
 import dev.belay.qemu.host.StoredJson;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.Map;
@@ -24,16 +22,7 @@ import java.util.Map;
  * overlay. See docs/interop/qcow2 in QEMU.
  */
 final class ChunkOverlayImage {
-    private static final long CLUSTER_BYTES = 1L << DataMap.CHUNK_BITS;
-    private static final long REFCOUNT_TABLE_OFFSET = CLUSTER_BYTES;
-    private static final long L1_OFFSET = 2 * CLUSTER_BYTES;
-    private static final long L2_OFFSET = 3 * CLUSTER_BYTES;
-    private static final int MAGIC = 0x514649fb;
-    private static final int HEADER_BYTES = 104;
-    private static final int BACKING_NAME_OFFSET = 512;
     private static final long EXTERNAL_DATA_FILE_FLAG = 1L << 2;
-    private static final long IN_USE_FLAG = 1L << 63;
-    private static final int ENTRIES_PER_WRITE = 8192;
 
     private ChunkOverlayImage() {}
 
@@ -46,29 +35,13 @@ final class ChunkOverlayImage {
     static String write(
             Path file, RawDisk disk, long diskBytes, BitSet selectedChunks, Path earlierBackup)
             throws IOException {
-        int l2TableCount =
-                Math.toIntExact(
-                        Math.ceilDiv(diskBytes, CLUSTER_BYTES * (CLUSTER_BYTES / Long.BYTES)));
+
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(0);
-            out.write(header(diskBytes, l2TableCount, earlierBackup));
-            out.seek(L1_OFFSET);
-            for (int table = 0; table < l2TableCount; table++) {
-                out.writeLong(IN_USE_FLAG | (L2_OFFSET + table * CLUSTER_BYTES));
-            }
-            out.seek(L2_OFFSET);
-            var entries = ByteBuffer.allocate(ENTRIES_PER_WRITE * Long.BYTES);
-            for (int firstChunk = 0;
-                    firstChunk < selectedChunks.length();
-                    firstChunk += ENTRIES_PER_WRITE) {
-                entries.clear();
-                for (int chunk = firstChunk; entries.hasRemaining(); chunk++) {
-                    entries.putLong(
-                            selectedChunks.get(chunk) ? IN_USE_FLAG | (chunk * CLUSTER_BYTES) : 0);
-                }
-                out.write(entries.array());
-            }
-            out.setLength(L2_OFFSET + l2TableCount * CLUSTER_BYTES);
+            Qcow2Tables.writeHeader(
+                    out, diskBytes, EXTERNAL_DATA_FILE_FLAG, earlierBackup.toString());
+            Qcow2Tables.writeLinearMapping(out, diskBytes, selectedChunks, 0);
+            out.setLength(Qcow2Tables.endOffset(diskBytes));
         }
         return "json:"
                 + StoredJson.MAPPER.writeValueAsString(
@@ -77,21 +50,5 @@ final class ChunkOverlayImage {
                                 "file", Map.of("driver", "file", "filename", file.toString()),
                                 "data-file", disk.blockdevOptions(),
                                 "backing", Map.of("driver", "qcow2")));
-    }
-
-    private static byte[] header(long diskBytes, int l2TableCount, Path earlierBackup) {
-        var backingName = earlierBackup.toString().getBytes(UTF_8);
-        var header = ByteBuffer.allocate(BACKING_NAME_OFFSET + backingName.length);
-        header.putInt(MAGIC).putInt(3); // The format's version.
-        header.putLong(BACKING_NAME_OFFSET).putInt(backingName.length);
-        header.putInt(DataMap.CHUNK_BITS).putLong(diskBytes);
-        header.putInt(0); // No encryption.
-        header.putInt(l2TableCount).putLong(L1_OFFSET);
-        header.putLong(REFCOUNT_TABLE_OFFSET).putInt(1);
-        header.putInt(0).putLong(0); // No snapshots.
-        header.putLong(EXTERNAL_DATA_FILE_FLAG).putLong(0).putLong(0); // The feature bits.
-        header.putInt(4); // 16-bit refcounts.
-        header.putInt(HEADER_BYTES);
-        return header.put(BACKING_NAME_OFFSET, backingName).array();
     }
 }

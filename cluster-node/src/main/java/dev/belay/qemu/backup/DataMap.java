@@ -1,6 +1,8 @@
 package dev.belay.qemu.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.qemu.disk.ChunkSet;
+import dev.belay.qemu.disk.Qcow2Tables;
 import dev.belay.replica.HypervisorException;
 import java.util.BitSet;
 
@@ -9,8 +11,7 @@ import java.util.BitSet;
  * regardless of fragmentation.
  */
 final class DataMap {
-    /** A chunk is 2 MiB, the largest cluster size that qcow2 supports. */
-    static final int CHUNK_BITS = 21;
+    static final int CHUNK_BITS = Qcow2Tables.CLUSTER_BITS;
 
     private final BitSet chunks = new BitSet();
     private long imageSize;
@@ -51,5 +52,20 @@ final class DataMap {
         var union = other.chunks.get(0, chunkAt(imageSize - 1) + 1);
         union.or(chunks);
         return union;
+    }
+
+    /** Returns a map in which the changed chunks count as data. */
+    static DataMap of(ChunkSet changes) {
+        var map = new DataMap();
+        map.imageSize = changes.diskSize();
+        map.dataBytes = changes.bytes();
+        changes.ranges()
+                .forEach(range ->
+                        map.chunks.set(chunkAt(range.from()), chunkAt(range.end() - 1) + 1));
+        return map;
+    }
+
+    BitSet chunks() {
+        return (BitSet) chunks.clone();
     }
 }

@@ -1,13 +1,15 @@
 package dev.belay.qemu.backup;
 
-import static java.util.stream.Collectors.toMap;
-
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.qemu.disk.ChangeMap;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -16,7 +18,8 @@ import java.util.function.Consumer;
  * The backup fails if the files change before they have been copied.
  */
 public final class OfflineSource implements BackupSource {
-    private final Map<String, Path> files;
+    private final Map<DiskSpec, Path> files;
+    private final List<SourceDisk> disks;
     private final Map<Path, Map<String, Object>> initialAttributes;
     private final int vmPriority;
     private final Runnable onRelease;
@@ -25,18 +28,25 @@ public final class OfflineSource implements BackupSource {
     /**
      * Records the files' attributes, to detect later changes. The caller must ensure that no
      * process has the files open.
-     *
-     * @param files the disk files by disk name
      */
-    public OfflineSource(Map<String, Path> files, int vmPriority, Runnable onRelease)
+    public OfflineSource(Map<DiskSpec, Path> files, int vmPriority, Runnable onRelease)
             throws IOException {
         this.vmPriority = vmPriority;
         this.files = Map.copyOf(files);
         this.onRelease = onRelease;
         this.initialAttributes = readAttributes(files);
+        this.disks =
+                files.entrySet().stream()
+                        .map(entry ->
+                                new SourceDisk(
+                                        entry.getKey(),
+                                        RawDisk.ofFile(entry.getValue()),
+                                        DiskChanges.beginOffline(ChangeMap.of(entry.getValue())),
+                                        Optional.empty()))
+                        .toList();
     }
 
-    private static Map<Path, Map<String, Object>> readAttributes(Map<String, Path> files)
+    private static Map<Path, Map<String, Object>> readAttributes(Map<DiskSpec, Path> files)
             throws IOException {
         var attributes = new HashMap<Path, Map<String, Object>>();
         for (var file : files.values()) {
@@ -48,9 +58,8 @@ public final class OfflineSource implements BackupSource {
     }
 
     @Override
-    public Map<String, RawDisk> open(Consumer<String> onUnavailable) {
-        return files.entrySet().stream()
-                .collect(toMap(Map.Entry::getKey, entry -> RawDisk.ofFile(entry.getValue())));
+    public List<SourceDisk> open(Consumer<String> onUnavailable) {
+        return disks;
     }
 
     @Override

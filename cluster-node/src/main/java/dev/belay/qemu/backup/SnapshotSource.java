@@ -1,17 +1,15 @@
 package dev.belay.qemu.backup;
 
-import static java.util.stream.Collectors.toMap;
-
 import dev.belay.model.spec.DiskKind;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.ChangeTracker;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -50,7 +48,7 @@ public final class SnapshotSource implements BackupSource {
     }
 
     @Override
-    public Map<String, RawDisk> open(Consumer<String> onUnavailable) throws IOException {
+    public List<SourceDisk> open(Consumer<String> onUnavailable) throws IOException {
         var _ = abortReason.thenAccept(onUnavailable);
         requireUnchanged();
         SnapshotHandle.requireFreeSpace(settings);
@@ -65,18 +63,21 @@ public final class SnapshotSource implements BackupSource {
                 .accessGrants(ReplicaFiles.Role.STORAGE)
                 .set("backup", List.of(AccessGrant.write(scratchFile)));
         snapshot.prepare(scratchFile);
+        var disks = replica.spec().mirroredDiskIndexes().stream().map(this::beginDisk).toList();
         executor.run(snapshot::take);
         snapshot.addNbdExports();
-        var spec = replica.spec();
-        return spec.mirroredDiskIndexes().stream()
-                .collect(
-                        toMap(
-                                index -> spec.disks().get(index).name(),
-                                index ->
-                                        RawDisk.ofNbdExport(
-                                                settings.nbdAddress(),
-                                                replica.manifest().nbdPort(),
-                                                DiskSnapshot.exportName(index))));
+        return disks;
+    }
+
+    private SourceDisk beginDisk(int index) {
+        int port = replica.manifest().nbdPort();
+        var export = DiskSnapshot.exportName(index);
+        return new SourceDisk(
+                replica.spec().disks().get(index),
+                RawDisk.ofNbdExport(settings.nbdAddress(), port, export),
+                Optional.ofNullable(ChangeTracker.mapsOf(settings, replica.spec()).get(index))
+                        .flatMap(DiskChanges::begin),
+                Optional.of(() -> NbdClient.open(settings.nbdAddress(), port, export)));
     }
 
     @Override

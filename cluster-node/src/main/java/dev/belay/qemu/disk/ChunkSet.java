@@ -15,7 +15,7 @@ public final class ChunkSet {
     private final long chunkSize;
     private final BitSet chunks;
 
-    ChunkSet(long diskSize, BitSet chunks) {
+    public ChunkSet(long diskSize, BitSet chunks) {
         this.diskSize = diskSize;
         this.chunkSize = DiskChecksums.chunkSize(diskSize);
         this.chunks = chunks;
@@ -60,5 +60,30 @@ public final class ChunkSet {
             end = chunks.nextClearBit(next);
         }
         return end;
+    }
+
+    public static ChunkSet all(long diskSize) {
+        var chunks = new BitSet();
+        chunks.set(0, (int) Math.ceilDiv(diskSize, DiskChecksums.chunkSize(diskSize)));
+        return new ChunkSet(diskSize, chunks);
+    }
+
+    public ChunkSet union(BitSet otherChunks) {
+        var union = toBitSet();
+        union.or(otherChunks);
+        union.and(all(diskSize).chunks);
+        return new ChunkSet(diskSize, union);
+    }
+
+    public BitSet toBitSet() {
+        return (BitSet) chunks.clone();
+    }
+
+    public long diskSize() {
+        return diskSize;
+    }
+
+    public long bytes() {
+        return ranges().mapToLong(Range::length).sum();
     }
 }

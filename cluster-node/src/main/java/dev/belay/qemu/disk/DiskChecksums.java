@@ -80,11 +80,13 @@ public final class DiskChecksums implements AutoCloseable {
     }
 
     private final long diskSize;
+    private final BitSet selectedChunks;
     private final Arena arena = Arena.ofConfined();
     private final ByteBuffer hashes;
 
-    private DiskChecksums(long diskSize) {
-        this.diskSize = diskSize;
+    private DiskChecksums(ChunkSet selection) {
+        this.diskSize = selection.diskSize();
+        this.selectedChunks = selection.toBitSet();
         this.hashes = arena.allocate(totalHashBytes(diskSize)).asByteBuffer();
     }
 
@@ -123,19 +125,23 @@ public final class DiskChecksums implements AutoCloseable {
      */
     public static DiskChecksums of(Path path, long key, ProgressListener listener)
             throws IOException {
-        return of(path, key, listener, false);
+        return of(path, ChunkSet.all(Files.size(path)), key, listener, false);
     }
 
     /**
-     * Hashes the file.
+     * Hashes the selected chunks. The others count as identical.
      *
      * @param tolerateReadErrors if true, an unreadable chunk causes no exception and later counts
      *     as differing
      */
     public static DiskChecksums of(
-            Path path, long key, ProgressListener listener, boolean tolerateReadErrors)
+            Path path,
+            ChunkSet selection,
+            long key,
+            ProgressListener listener,
+            boolean tolerateReadErrors)
             throws IOException {
-        var checksums = new DiskChecksums(Files.size(path));
+        var checksums = new DiskChecksums(selection);
         try {
             checksums.compute(path, key, listener, tolerateReadErrors);
             return checksums;
@@ -149,13 +155,13 @@ public final class DiskChecksums implements AutoCloseable {
             throws IOException {
         long chunkSize = chunkSize(diskSize);
         var dataChunkScan =
-                POOL.submit(() ->
-                        SparseFile.dataChunks(path, chunkSize, ACTIVITY_COUNT::incrementAndGet));
+                POOL.submit(() -> SparseFile.dataChunks(path, chunkSize, this::nextSelectedChunk));
         var dataChunks = awaitWithProgress(dataChunkScan, () -> listener.onProgress(0, 0));
+        dataChunks.and(selectedChunks);
+        var holes = (BitSet) selectedChunks.clone();
+        holes.andNot(dataChunks);
         var zeroChunkHash = hashOfZeros(chunkSize, key);
-        for (int index = dataChunks.nextClearBit(0);
-                index * chunkSize < diskSize;
-                index = dataChunks.nextClearBit(index + 1)) {
+        for (int index = holes.nextSetBit(0); index >= 0; index = holes.nextSetBit(index + 1)) {
             long remaining = diskSize - index * chunkSize;
             hashes.put(
                     index * HASH_BYTES,
@@ -217,6 +223,11 @@ public final class DiskChecksums implements AutoCloseable {
                 throw new IOException("interrupted", e);
             }
         }
+    }
+
+    private int nextSelectedChunk(int index) {
+        ACTIVITY_COUNT.incrementAndGet();
+        return selectedChunks.nextSetBit(index);
     }
 
     private static Set<OpenOption> openOptions(Path path) {
@@ -283,6 +294,11 @@ public final class DiskChecksums implements AutoCloseable {
     public ChunkSet differingChunks(PeerHashReader peer) throws IOException {
         var differing = new BitSet();
         for (int offset = 0; offset < hashes.capacity(); offset += COMPARE_BATCH_BYTES) {
+            if (selectedChunks
+                    .get(offset / HASH_BYTES, (offset + COMPARE_BATCH_BYTES) / HASH_BYTES)
+                    .isEmpty()) {
+                continue;
+            }
             var localHashes = new byte[Math.min(COMPARE_BATCH_BYTES, hashes.capacity() - offset)];
             hashes.get(offset, localHashes);
             var peerHashes = peer.read(offset, localHashes.length);
@@ -298,6 +314,7 @@ public final class DiskChecksums implements AutoCloseable {
                 }
             }
         }
+        differing.and(selectedChunks);
         return new ChunkSet(diskSize, differing);
     }
 

@@ -90,10 +90,13 @@ final class DiskCopyCreator {
 
     private void create(VmName vm, DiskSpec disk) throws IOException {
         var diskFile = paths.diskFile(vm, disk);
+        ChangeMap.of(diskFile).delete();
         // Use a temporary name, so that an interrupted copy is never mistaken for the disk.
         var partialFile = DiskCopyPaths.partialFile(diskFile);
         Files.deleteIfExists(partialFile);
-        if (disk.path().isPresent() && !importedDisks.tryLink(vm, disk, partialFile)) {
+        if (disk.path().isPresent()
+                && !importedDisks.tryLink(vm, disk, partialFile)
+                && !tryClone(disk, partialFile)) {
             var image = disk.path().get();
             qemuImg.requireNotTruncated(disk);
             long dataBytes = qemuImg.dataBytes(disk, image);
@@ -103,6 +106,32 @@ final class DiskCopyCreator {
         enlargeFile(partialFile, disk);
         Files.move(partialFile, diskFile, StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.directory(vm));
+    }
+
+    /** Returns false if the image has to be copied instead. */
+    private boolean tryClone(DiskSpec disk, Path target) throws IOException {
+        var image =
+                disk.path()
+                        .filter(_ -> !disk.preallocate() && disk.format().equals("qcow2"))
+                        .map(Path::of)
+                        .flatMap(ClonedImage::find);
+        if (image.isEmpty()) {
+            return false;
+        }
+        try {
+            image.get()
+                    .cloneTo(
+                            target,
+                            progress -> {
+                                monitor.checkCanceled();
+                                monitor.onProgress(progress);
+                            });
+            return true;
+        } catch (IOException e) {
+            log.info("{} is copied instead of cloned: {}", target, e.getMessage());
+            Files.deleteIfExists(target);
+            return false;
+        }
     }
 
     /**

@@ -222,12 +222,18 @@ public final class DiskCopyFiles {
     private void preallocate(VmName vm, List<DiskSpec> disks) {
         for (var disk : disks) {
             try {
-                DiskCopySpace.preallocateIfRequested(qemuImg, paths.diskFile(vm, disk), disk)
-                        .ifPresent(reason -> log.warn("A disk of {} stays thin. {}", vm, reason));
+                if (disk.preallocate()) {
+                    paths.changeMap(vm, disk).keepSealDuring(() -> preallocate(vm, disk));
+                }
             } catch (IOException | HypervisorException e) {
                 log.warn("A disk of {} stays thin", vm, e);
             }
         }
+    }
+
+    private void preallocate(VmName vm, DiskSpec disk) throws IOException {
+        DiskCopySpace.preallocateIfRequested(qemuImg, paths.diskFile(vm, disk), disk)
+                .ifPresent(reason -> log.warn("A disk of {} stays thin. {}", vm, reason));
     }
 
     /**
@@ -244,15 +250,15 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Merges any overlays and returns the disk files of a stopped VM, by disk name. The caller must
-     * ensure that none of the VM's processes is running on this server.
+     * Merges any overlays and returns the disk files of a stopped VM. The caller must ensure that
+     * none of the VM's processes is running on this server.
      */
-    public Map<String, Path> prepareOfflineFiles(VmSpec spec, DiskHistory history)
+    public Map<DiskSpec, Path> prepareOfflineFiles(VmSpec spec, DiskHistory history)
             throws IOException {
         var vm = spec.name();
         var files =
                 mirroredDisks(spec).stream()
-                        .collect(toMap(DiskSpec::name, disk -> paths.diskFile(vm, disk)));
+                        .collect(toMap(disk -> disk, disk -> paths.diskFile(vm, disk)));
         var marker = markers.readMarker(vm);
         if (!formerVmDisks.ownsDirectory(vm, history)
                 || Files.exists(paths.rollbackFile(vm))
@@ -317,6 +323,7 @@ public final class DiskCopyFiles {
         }
         qemuImg.requireOverlayOf(disk, overlays.getFirst(), overlays.getLast(), "qcow2");
         qemuImg.requireOverlayOf(disk, overlays.getLast(), paths.diskFile(vm, disk), "raw");
+        ChangeMap.of(paths.diskFile(vm, disk)).delete();
         for (var file : overlays) {
             qemuImg.commit(disk, file);
         }
@@ -386,6 +393,7 @@ public final class DiskCopyFiles {
                             copyFile);
                     Files.delete(copyFile);
                 }
+                ChangeMap.of(copyFile).delete();
                 DiskCopySpace.setLength(copyFile, disk, sizes.get(i));
             }
             // Flush the existing data, which may be only in the page cache. The sync skips blocks
@@ -548,6 +556,17 @@ public final class DiskCopyFiles {
      */
     public void removeStaleOverlays() throws IOException {
         listVms().forEach(this::removeStaleOverlays);
+    }
+
+    /**
+     * Seals the change maps that a crash has left open. Call this when no VM process is running.
+     */
+    public void sealChangeMaps() throws IOException {
+        for (var vm : listVms()) {
+            for (var disk : paths.diskNames(vm)) {
+                ChangeMap.of(paths.diskFile(vm, disk)).sealAfterCrash();
+            }
+        }
     }
 
     private List<VmName> listVms() throws IOException {

@@ -162,6 +162,7 @@ public final class DiskCopyInventory {
         for (var overlay : DiskCopyPaths.overlays(directory, file.disk())) {
             Files.deleteIfExists(overlay);
         }
+        ChangeMap.of(copyFile).delete();
         deleteWithoutWaiting(copyFile);
         log.warn("{} was removed at an operator's request", copyFile);
         if (DiskCopyPaths.diskNames(directory).isEmpty()) {

@@ -289,6 +289,9 @@ final class DiskCopyMarkers {
      */
     static void markRolledBack(Path directory) throws IOException {
         DurableFile.write(directory.resolve(DiskCopyPaths.ROLLBACK_FILE), "");
+        for (var disk : DiskCopyPaths.diskNames(directory)) {
+            ChangeMap.of(DiskCopyPaths.diskFile(directory, disk)).delete();
+        }
         if (Files.deleteIfExists(directory.resolve(DiskCopyPaths.RESYNC_BASE_FILE))) {
             DurableFile.force(directory);
         }

@@ -62,6 +62,10 @@ public final class DiskCopyPaths {
         return directory.resolve(disk + COPY_SUFFIX);
     }
 
+    public ChangeMap changeMap(VmName vm, DiskSpec disk) {
+        return ChangeMap.of(diskFile(vm, disk));
+    }
+
     /** Returns the file that {@link IntactDisks} describes. */
     public Path intactDisksFile(VmName vm) {
         return directory(vm).resolve(INTACT_DISKS_FILE);
@@ -290,6 +294,12 @@ public final class DiskCopyPaths {
 
     /** Deletes the metadata files, and the directory if it is then empty. */
     static void removeMetadata(Path directory) throws IOException {
+        try (var changeMaps =
+                Files.newDirectoryStream(directory, "*" + COPY_SUFFIX + ".{changes,closed}")) {
+            for (var file : changeMaps) {
+                Files.deleteIfExists(file);
+            }
+        }
         for (var file : metadataFiles(directory)) {
             Files.deleteIfExists(file);
         }

@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
  * export, one request at a time. Using qemu-img instead would require a process per request, and
  * qemu-img cannot flush an export. All methods block.
  */
-public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
+public final class NbdClient implements BlockDevice, AutoCloseable {
     private static final long GREETING_MAGIC = 0x4e42444d41474943L;
     private static final long OPTION_MAGIC = 0x49484156454f5054L;
     private static final int FIXED_NEWSTYLE_WITHOUT_PADDING = 3;

@@ -27,15 +27,7 @@ public final class TpmSlots {
 
     private TpmSlots() {}
 
-    public interface Disk {
-        byte[] read(long offset, int length) throws IOException;
-
-        void write(long offset, byte[] data) throws IOException;
-
-        void flush() throws IOException;
-    }
-
-    public static void save(Disk disk, byte[] state) throws IOException {
+    public static void save(BlockDevice disk, byte[] state) throws IOException {
         var record = encodeSlot(state);
         // If only one slot is intact, overwrite that slot last.
         boolean onlyFirstIsIntact =

@@ -1,11 +1,13 @@
 package dev.belay.qemu.mirror;
 
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.DiskChecksums;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.BitSet;
 
 /**
  * The file through which a primary requests and receives the checksums of its peer's disk copy. The
@@ -21,6 +23,7 @@ import java.nio.file.StandardOpenOption;
  *              a counter that changes while the peer is working
  *              1 while the sync is queued on the peer
  *  block 2…  checksums
+ *  last      optional selection: the request ID, and one bit for each chunk to hash
  * </pre>
  */
 public final class ChecksumExchangeFile implements AutoCloseable {
@@ -45,7 +48,8 @@ public final class ChecksumExchangeFile implements AutoCloseable {
                         StandardOpenOption.CREATE_NEW,
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE);
-        file.write(ByteBuffer.allocate(1), (long) totalBlocks(diskSize) * BLOCK_BYTES - 1);
+        file.write(
+                ByteBuffer.allocate(1), selectionOffset(diskSize) + selectionBytes(diskSize) - 1);
         var exchangeFile = new ChecksumExchangeFile(file);
         exchangeFile.writeProgress(diskSize, 0, 0);
         return exchangeFile;
@@ -60,6 +64,32 @@ public final class ChecksumExchangeFile implements AutoCloseable {
     public long readRequestId() throws IOException {
         var id = ByteBuffer.allocate(Long.BYTES);
         return file.read(id, 0) == Long.BYTES ? id.getLong(0) : 0;
+    }
+
+    static long selectionOffset(long diskSize) {
+        return (long) totalBlocks(diskSize) * BLOCK_BYTES;
+    }
+
+    private static int selectionBytes(long diskSize) {
+        int chunkCount = DiskChecksums.totalHashBytes(diskSize) / DiskChecksums.HASH_BYTES;
+        return Math.ceilDiv(Long.BYTES + Math.ceilDiv(chunkCount, Byte.SIZE), BLOCK_BYTES)
+                * BLOCK_BYTES;
+    }
+
+    static byte[] encodeSelection(long requestId, ChunkSet chunks) {
+        return ByteBuffer.allocate(selectionBytes(chunks.diskSize()))
+                .putLong(requestId)
+                .put(chunks.toBitSet().toByteArray())
+                .array();
+    }
+
+    /** Returns the chunks that a request asks for, by default all of them. */
+    public ChunkSet readSelection(long requestId, long diskSize) throws IOException {
+        var selection = ByteBuffer.allocate(selectionBytes(diskSize));
+        return file.read(selection, selectionOffset(diskSize)) == selection.capacity()
+                        && selection.flip().getLong() == requestId
+                ? new ChunkSet(diskSize, new BitSet()).union(BitSet.valueOf(selection))
+                : ChunkSet.all(diskSize);
     }
 
     static byte[] encodeRequest(long id) {

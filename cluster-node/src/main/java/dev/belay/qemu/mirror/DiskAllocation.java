@@ -29,7 +29,14 @@ final class DiskAllocation {
         long chunkSize = DiskChecksums.chunkSize(size);
         try {
             return new DiskAllocation(
-                    chunkSize, SparseFile.dataChunks(diskFile, chunkSize, checkAborted));
+                    chunkSize,
+                    SparseFile.dataChunks(
+                            diskFile,
+                            chunkSize,
+                            chunk -> {
+                                checkAborted.run();
+                                return chunk;
+                            }));
         } catch (IOException e) {
             var allChunks = new BitSet();
             allChunks.set(0, Math.toIntExact(Math.ceilDiv(size, chunkSize)));

@@ -15,12 +15,13 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Finds the blocks in which a VM's disk copies on another server (the peer) differ from the local
- * copies. This is needed when there is no record of which writes the peer has missed. All methods
+ * copies. This is needed when QEMU has no record of which writes the peer has missed. All methods
  * block.
  *
  * <p>The result is a bitmap of all blocks that must be copied. First, the bitmap starts tracking
@@ -34,7 +35,7 @@ public final class DiskComparison {
      * Limits the number of ranges that are marked dirty. Each range needs a command that occupies
      * QEMU's main loop for a millisecond.
      */
-    private static final int MAX_RANGES = 1000;
+    private static final int MAX_RANGES = 20_000;
 
     /** Stays below QEMU's maximum request size. */
     private static final long MAX_WRITE_BYTES = 1L << 30;
@@ -66,29 +67,31 @@ public final class DiskComparison {
      * If it is false, a full sync is needed.
      */
     boolean tryCompare(
-            PairAddress peerAddress, SyncProgressTracker progress, Runnable throwIfAborted) {
+            PairAddress peerAddress,
+            Supplier<Map<Integer, ChunkSet>> selection,
+            SyncProgressTracker progress,
+            Runnable throwIfAborted) {
         try {
             if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
                 return false;
             }
             var checksumClient = new PeerChecksumClient(settings, manifest, peerAddress);
+            // Select only after tracking has begun, so that no write falls between the two.
+            diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmapName));
             try {
-                checksumClient.requestChecksums();
+                checksumClient.requestChecksums(selection.get());
             } catch (IOException e) {
                 log.debug("{} has no existing disk copy to compare with", manifest.replicaId(), e);
                 return false;
             }
-            diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmapName));
+
             // The comparison counts as the first 50% of the progress, and copying the differences
             // as the rest.
             checksumClient
                     .findDifferences(progress, 50, throwIfAborted)
                     .forEach((diskIndex, chunks) ->
                             markDirty(diskIndex, localNodeName(diskIndex), chunks, throwIfAborted));
-            log.info(
-                    "{} has compared its disks with those on {}",
-                    manifest.replicaId(),
-                    peerAddress.host());
+
             return true;
         } catch (IOException | RuntimeException e) {
             throwIfAborted.run();

@@ -3,6 +3,7 @@ package dev.belay.qemu.mirror;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
@@ -57,6 +58,9 @@ public final class DiskResize {
                         disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
         var grownSpec = oldSpec.withDisks(disks);
         new DiskCopyFiles(settings).growDisks(grownSpec);
+        for (var diskIndex : indexesToGrow) {
+            new DiskCopyPaths(settings).changeMap(oldSpec.name(), disks.get(diskIndex)).reset();
+        }
         indexesToGrow.forEach(diskIndex -> grow(grownSpec, diskIndex));
         replica.saveManifest(replica.manifest().withSpec(grownSpec));
     }

@@ -8,6 +8,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.qemu.disk.QemuImg;
@@ -33,6 +34,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the QEMU block jobs that copy a running guest's disks from this server to a peer server. In
@@ -43,6 +46,7 @@ import org.jspecify.annotations.Nullable;
  * an additional <em>resync job</em> copies only the changed blocks. All methods block.
  */
 public final class DiskSyncJobs {
+    private static final Logger log = LoggerFactory.getLogger(DiskSyncJobs.class);
     private static final long POLL_MILLIS = 30;
     private static final Duration JOB_END_TIMEOUT = Duration.ofSeconds(10);
 
@@ -66,6 +70,8 @@ public final class DiskSyncJobs {
     private Optional<String> resyncBitmap = Optional.empty();
 
     private boolean wereDisksCompared;
+    private PeerChangeMaps.Selection selection =
+            new PeerChangeMaps.Selection(Map.of(), Optional.empty());
     private BlockJobLimits limits;
 
     /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
@@ -124,28 +130,44 @@ public final class DiskSyncJobs {
         var files =
                 ReplicaFiles.of(
                         settings.runDir(), manifest.replicaId().vm(), manifest.replicaId().epoch());
-        resyncBitmap =
+        var trackedEpoch =
                 peerAddress
                         .baseEpoch()
                         .filter(baseEpoch ->
                                 canResyncPartially
                                         && allDisksHaveBitmap(
                                                 PairQemuArguments.missedWritesBitmapName(
-                                                        baseEpoch)))
+                                                        baseEpoch)));
+        resyncBitmap =
+                trackedEpoch
                         .filter(baseEpoch ->
                                 diskIndexes.isEmpty()
                                         || new FlushCounter(files, baseEpoch)
                                                 .peerHasAllFlushedWrites(peerAddress))
                         .map(PairQemuArguments::missedWritesBitmapName);
-        long totalBytesToRead = localNodeNames().mapToLong(this::bytesToRead).sum();
+        boolean needsComparison = resyncBitmap.isEmpty() && canResyncPartially;
+        boolean wasPeerRolledBack = needsComparison && trackedEpoch.isPresent();
+        var selectedChunks =
+                needsComparison
+                        ? selectChunks(peerAddress, wasPeerRolledBack)
+                        : Map.<Integer, ChunkSet>of();
+        long totalBytesToRead =
+                diskIndexes.stream()
+                        .mapToLong(diskIndex -> bytesToRead(diskIndex, selectedChunks))
+                        .sum();
         if (BulkQueue.isLarge(totalBytesToRead, BulkQueue.Urgency.RESYNC)) {
             new PeerChecksumClient(settings, manifest, peerAddress)
                     .awaitPeerTransferSlot(progress, throwIfAborted);
             progress.awaitLocalTransferSlot(throwIfAborted);
             PeerReachability.requireReachable(peerAddress);
         }
-        if (resyncBitmap.isEmpty() && canResyncPartially) {
-            wereDisksCompared = comparison.tryCompare(peerAddress, progress, throwIfAborted);
+        if (needsComparison) {
+            wereDisksCompared =
+                    comparison.tryCompare(
+                            peerAddress,
+                            () -> selectChunks(peerAddress, wasPeerRolledBack),
+                            progress,
+                            throwIfAborted);
             resyncBitmap =
                     wereDisksCompared
                             ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
@@ -215,9 +237,23 @@ public final class DiskSyncJobs {
         }
     }
 
-    private long bytesToRead(String localNode) {
+    private Map<Integer, ChunkSet> selectChunks(
+            PairAddress peerAddress, boolean wasPeerRolledBack) {
+        selection =
+                wasPeerRolledBack
+                        ? new PeerChangeMaps.Selection(
+                                Map.of(),
+                                Optional.of(
+                                        "they were read in full, because the other copy may have been rolled back"))
+                        : new PeerChangeMaps(settings, manifest.spec(), peerAddress).select();
+        return selection.chunks();
+    }
+
+    private long bytesToRead(int diskIndex, Map<Integer, ChunkSet> selectedChunks) {
+        var localNode = QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch());
         return resyncBitmap
                 .map(bitmap -> qmp.dirtyBytesByBitmap(localNode).getOrDefault(bitmap, 0L))
+                .or(() -> Optional.ofNullable(selectedChunks.get(diskIndex)).map(ChunkSet::bytes))
                 .orElseGet(() -> qmp.sizeInBytes(localNode));
     }
 
@@ -306,7 +342,9 @@ public final class DiskSyncJobs {
                 // Verify that no mirror job failed while the resync jobs were finishing.
                 checkStatus();
                 progress.reportPercent(100);
-                return summarize(status);
+                var summary = summarize(status);
+                log.info("{} {}", manifest.replicaId(), summary);
+                return summary;
             }
             progress.reportPercent(
                     wereDisksCompared ? 50 + status.percent() / 2 : status.percent());
@@ -343,10 +381,9 @@ public final class DiskSyncJobs {
         if (resyncBitmap.isEmpty()) {
             return "copied the disks";
         }
-        return (wereDisksCompared
-                        ? "compared the disks and copied the %d KiB that differed"
-                        : "copied the %d KiB that had changed on disk")
-                .formatted(status.copiedBytes / 1024);
+        return wereDisksCompared
+                ? selection.summarize(status.copiedBytes)
+                : "copied the %d KiB that had changed on disk".formatted(status.copiedBytes / 1024);
     }
 
     /** Returns the current progress, or throws if any job has failed. */

@@ -38,6 +38,8 @@ public final class PeerChecksumClient {
      */
     private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
 
+    private Map<Integer, ChunkSet> selections = Map.of();
+
     public PeerChecksumClient(QemuSettings settings, Manifest manifest, PairAddress peerAddress) {
         this.settings = settings;
         this.manifest = manifest;
@@ -73,6 +75,15 @@ public final class PeerChecksumClient {
      * if its disks differ in size from the local disks.
      */
     public void requestChecksums() throws IOException {
+        requestChecksums(Map.of());
+    }
+
+    /**
+     * Limits the comparison of some disks to the given chunks. Only a peer with change maps
+     * supports that.
+     */
+    void requestChecksums(Map<Integer, ChunkSet> chunksByDisk) throws IOException {
+        selections = chunksByDisk;
         for (var diskIndex : diskIndexes) {
             var header = readHeader(diskIndex);
             if (header.diskSize() != Files.size(localDiskFile(diskIndex))) {
@@ -113,7 +124,13 @@ public final class PeerChecksumClient {
                     };
             try (var localChecksums =
                             DiskChecksums.of(
-                                    localDiskFile(diskIndex), requestId, progressListener);
+                                    localDiskFile(diskIndex),
+                                    selections.getOrDefault(
+                                            diskIndex,
+                                            ChunkSet.all(Files.size(localDiskFile(diskIndex)))),
+                                    requestId,
+                                    progressListener,
+                                    false);
                     var exchangeFile = openExchangeFile(diskIndex)) {
                 awaitResponse(exchangeFile, progress, throwIfAborted);
                 chunksByDisk.put(
@@ -157,6 +174,12 @@ public final class PeerChecksumClient {
 
     private void sendRequest(int diskIndex, long id) throws IOException {
         try (var exchangeFile = openExchangeFile(diskIndex)) {
+            var selection = selections.get(diskIndex);
+            if (selection != null) {
+                exchangeFile.write(
+                        ChecksumExchangeFile.selectionOffset(selection.diskSize()),
+                        ChecksumExchangeFile.encodeSelection(id, selection));
+            }
             exchangeFile.write(0, ChecksumExchangeFile.encodeRequest(id));
         }
     }

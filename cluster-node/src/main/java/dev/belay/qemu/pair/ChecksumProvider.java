@@ -4,6 +4,8 @@ import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
 import dev.belay.os.Threads;
 import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.ChangeMap;
+import dev.belay.qemu.disk.ChangeMapFormat;
 import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
@@ -72,7 +74,7 @@ public final class ChecksumProvider {
             boolean hasData = false;
             long totalBytes = 0;
             for (var diskIndex : spec.mirroredDiskIndexes()) {
-                hasData |= !DiskChecksums.hasOnlyHoles(diskFile(settings, replica, diskIndex));
+                hasData |= isWorthComparing(diskFile(settings, replica, diskIndex));
                 totalBytes += Files.size(diskFile(settings, replica, diskIndex));
             }
             if (BulkQueue.isLarge(totalBytes, BulkQueue.Urgency.RESYNC)) {
@@ -87,6 +89,15 @@ public final class ChecksumProvider {
                     replica.replicaId(),
                     e);
         }
+    }
+
+    /**
+     * Even an empty copy is, if it was in sync before, because a full sync scans the whole disk.
+     */
+    private static boolean isWorthComparing(Path diskFile) throws IOException {
+        var map = ChangeMap.of(diskFile);
+        return !DiskChecksums.hasOnlyHoles(diskFile)
+                || (map.exists() && map.access(ChangeMapFormat::readSyncPoint).isPresent());
     }
 
     /** Starts an offer for a verification, unless an offer is already active. */
@@ -256,7 +267,12 @@ public final class ChecksumProvider {
         try {
             progressListener.onProgress(0, 0);
             try (var checksums =
-                    DiskChecksums.of(disk.diskFile, requestId, progressListener, true)) {
+                    DiskChecksums.of(
+                            disk.diskFile,
+                            disk.exchangeFile.readSelection(requestId, size),
+                            requestId,
+                            progressListener,
+                            true)) {
                 disk.exchangeFile.writeResponse(requestId, checksums);
             }
         } catch (CancellationException _) {

@@ -9,7 +9,7 @@ import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.DiskComparison;
 import dev.belay.qemu.mirror.PeerChecksumClient;
-import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.ChangeTracker;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replication.CopyTimeEstimator;
 import dev.belay.qemu.replication.PairQemuArguments;
@@ -166,10 +166,7 @@ public final class DiskVerification {
         }
         var differingSectors = unequalSectors(localData, peerData);
         for (int round = 0; round < MAX_REREADS && !differingSectors.isEmpty(); round++) {
-            // An empty transaction waits for all requests in flight.
-            var emptyTransaction = QmpClient.arguments();
-            emptyTransaction.putArray("actions");
-            member.qmp().run("transaction", emptyTransaction);
+            member.qmp().drain();
             differingSectors.andNot(unequalSectors(localData, localDisk.read(offset, length)));
             differingSectors.andNot(unequalSectors(peerData, peerDisk.read(offset, length)));
         }
@@ -190,8 +187,8 @@ public final class DiskVerification {
      * Reports the peer as lost, so that the cluster stops treating the peer's copy as valid (safety
      * rule 2). The subsequent resync repairs the differences. Must run on the VM's work queue.
      */
-    public void markPeerOutdated() {
-        markMismatchedChunksDirty();
+    public void markPeerOutdated() throws IOException {
+        recordDifferences();
         member.peerLossHandler().onPeerLost("verification found that its disk copy differs");
     }
 
@@ -202,6 +199,10 @@ public final class DiskVerification {
     public void recordDifferences() throws IOException {
         markMismatchedChunksDirty();
         Files.writeString(differencesMarker(member), "");
+        // The sync points wrongly say that the copies are equal. The marker prevents new ones.
+        for (var map : ChangeTracker.mapsOf(settings, manifest.spec()).values()) {
+            map.reset();
+        }
     }
 
     private void markMismatchedChunksDirty() {

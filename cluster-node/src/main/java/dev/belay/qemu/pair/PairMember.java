@@ -4,6 +4,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
+import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.NbdClient;
@@ -68,6 +69,7 @@ public final class PairMember {
     private final PairMonitor monitor;
     private final GuestDelayMonitor delayMonitor;
     private final PairVouching vouching;
+    private final SyncPointRecorder syncPoints;
     private final PeerLossHandler peerLossHandler;
     private final PairEventHandler eventHandler;
     private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
@@ -110,6 +112,7 @@ public final class PairMember {
                         settings.pairs().latencyBudgetFor(replica.spec()));
         this.monitor = new PairMonitor(this, settings.pairs(), listener);
         this.delayMonitor = new GuestDelayMonitor(this, listener);
+        this.syncPoints = new SyncPointRecorder(settings, this);
         this.vouching = new PairVouching(this, monitor, packetFilter);
         this.takeover = new Takeover(replica, qmp, diskCopies, monitor::isLockstepObserved);
     }
@@ -187,6 +190,7 @@ public final class PairMember {
         // call, because a disk verification may be using checksums later.
         if (!syncCompleted.isDone()) {
             ChecksumProvider.stopOfferingChecksums(replica);
+            replica.changes().onSyncCompleted();
         }
     }
 
@@ -227,6 +231,9 @@ public final class PairMember {
         monitor.start();
         if (!state.isSecondary() && state.secondaryAddress().purpose() != PairPurpose.MIGRATION) {
             Thread.ofVirtual().name("delay-" + replica.replicaId().vm()).start(delayMonitor::run);
+            if (replica.spec().isMirrored()) {
+                Threads.daemon("sync-points-" + replica.replicaId().vm()).start(syncPoints::run);
+            }
         }
     }
 
@@ -268,6 +275,9 @@ public final class PairMember {
         }
         transitionTo(stage);
         peerLossHandler.throwIfSyncFailed();
+        if (stage != PairState.Stage.MIGRATED) {
+            replica.changes().onSyncCompleted();
+        }
     }
 
     public void recordCoordinatorContact() {

@@ -99,8 +99,15 @@ final class RollingBitmaps {
         }
     }
 
-    /** Returns whether all writes that completed before this call are now durable on the peer. */
     private static boolean tryFlushPeer(PairMember member, int diskIndex) throws IOException {
+        boolean isDurable = tryFlushPeerDisk(member, diskIndex);
+        new FlushCounter(member.replica().files(), member.state().peer().epoch())
+                .increment(member.state().secondaryAddress());
+        return isDurable && member.writesToBothCopies();
+    }
+
+    /** Returns whether all writes that completed before this call are now durable on the peer. */
+    static boolean tryFlushPeerDisk(PairMember member, int diskIndex) throws IOException {
         try (var peerDisk = member.openPeerDisk(diskIndex)) {
             peerDisk.flush();
         } catch (NbdClient.DiskErrorException e) {
@@ -109,8 +116,7 @@ final class RollingBitmaps {
             member.peerLossHandler().onPeerLost("a flush of its disk failed");
             throw e;
         }
-        new FlushCounter(member.replica().files(), member.state().peer().epoch())
-                .increment(member.state().secondaryAddress());
+
         // In lockstep, QEMU acknowledges a write even if it failed on the secondary.
         boolean peerMissedWrite =
                 member.state().isLockstep()

@@ -68,6 +68,7 @@ public final class Replica {
     private final GuestCdDrives cdDrives = new GuestCdDrives(this);
     private final LeaseExemption leaseExemption = new LeaseExemption(this);
     private final TpmSaver tpmSaver = new TpmSaver(this);
+    private final ChangeTracker changes = new ChangeTracker(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
 
@@ -177,6 +178,10 @@ public final class Replica {
         return health;
     }
 
+    public ChangeTracker changes() {
+        return changes;
+    }
+
     public TpmSaver tpmSaver() {
         return tpmSaver;
     }
@@ -268,6 +273,7 @@ public final class Replica {
         var daemon = manifest.storage();
         saveManifest(manifest.withoutStorage());
         connections.closeStorage();
+        changes.stop();
         daemon.ifPresent(process -> process.program().kill());
     }
 

@@ -159,6 +159,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
             var paths = new DiskCopyPaths(settings);
             grants.add(AccessGrant.write(paths.flushCounter(spec().name())));
             grants.add(AccessGrant.write(paths.intactDisksFile(spec().name())));
+            ChangeTracker.mapsOf(settings, spec())
+                    .values()
+                    .forEach(map -> grants.add(AccessGrant.write(map.file())));
         }
         return grants;
     }

@@ -104,6 +104,10 @@ public final class PairQemuArguments {
         return "scr" + diskIndex + "." + epoch;
     }
 
+    public static String changeMapExportName(int diskIndex) {
+        return "changes" + diskIndex;
+    }
+
     public static String resyncJobId(int diskIndex, Epoch epoch) {
         return "refill" + diskIndex + "." + epoch;
     }
@@ -196,7 +200,8 @@ public final class PairQemuArguments {
                 "active" + diskIndex,
                 "hidden" + diskIndex,
                 parentNodeName(diskIndex),
-                checksumExportName(diskIndex));
+                checksumExportName(diskIndex),
+                changeMapExportName(diskIndex));
     }
 
     /** Identifies the filter that adjusts TCP sequence numbers for a primary of Belay 0.3.0. */

@@ -404,6 +404,13 @@ public final class PairQmp {
         return status.isEmpty() ? "none" : status;
     }
 
+    /** Waits for all disk requests in flight, which an empty transaction does. */
+    public void drain() {
+        var arguments = QmpClient.arguments();
+        arguments.putArray("actions");
+        run("transaction", arguments);
+    }
+
     public String runState() {
         return run("query-status").path("status").asText();
     }

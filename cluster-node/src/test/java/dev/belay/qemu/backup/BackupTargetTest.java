@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.backup.TestBackups;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
@@ -73,7 +74,7 @@ class BackupTargetTest {
     @Test
     void detectsDiskChangeDuringOfflineBackup() throws IOException {
         var disk = Files.writeString(target.resolve("root.raw"), "old");
-        var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
+        var source = new OfflineSource(Map.of(TestBackups.DISK, disk), 0, () -> {});
         source.requireUnchanged();
         await().untilAsserted(() -> {
             Files.writeString(disk, "new");

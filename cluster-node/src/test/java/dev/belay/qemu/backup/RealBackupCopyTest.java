@@ -82,7 +82,13 @@ class RealBackupCopyTest {
                         "web", parameters, Optional.of(TestBackups.context("a", "1", "manual")));
         writer.assignSequenceNumber();
         new BackupDiskCopier(settings, writer, new ProgressStream(), () -> {})
-                .run(Map.of("root", RawDisk.ofFile(disk)));
+                .run(
+                        List.of(
+                                new SourceDisk(
+                                        TestBackups.DISK,
+                                        RawDisk.ofFile(disk),
+                                        Optional.empty(),
+                                        Optional.empty())));
         writer.complete(0, _ -> {});
         var comparison =
                 Tool.of(
@@ -142,7 +148,7 @@ class RealBackupCopyTest {
                                 VmSpec.of(new VmName("web"), 64),
                                 DiskHistory.HAS_RUN),
                         Optional.empty());
-        var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
+        var source = new OfflineSource(Map.of(TestBackups.DISK, disk), 0, () -> {});
         try (var progress =
                 Backup.start(
                                 QemuLab.settings(dir, "copy", "BELAY_QEMU"),

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  */
 class TpmSlotsTest {
     /** A disk that simulates a power cut in the middle of a write. */
-    private static final class PowerCutDisk implements TpmSlots.Disk {
+    private static final class PowerCutDisk implements BlockDevice {
         private final byte[] content = new byte[1 << 20];
         private int writesUntilPowerCut = Integer.MAX_VALUE;
 

@@ -2,19 +2,27 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
+import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.NamedTarget;
+import dev.belay.decision.backup.ScheduledJob;
 import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.model.CalendarRetention;
+import dev.belay.model.OffsiteCopy;
+import dev.belay.model.OffsiteRepository;
 import dev.belay.model.spec.HealthCheck;
+import dev.belay.server.ServerQueryHandler;
 import dev.belay.vm.VmEntity;
 
-/** Registers the Kryo types of cluster-wide features, with the class IDs 940 to 979. */
+/** Registers the Kryo types of cluster-wide features, with the class IDs 940 to 994. */
 final class ClusterFeatureTypes {
     private ClusterFeatureTypes() {}
 
     static void register(KryoTypes.Registry registry) {
         registerLinks(registry);
         registerShutdown(registry);
+        registerBackupJobs(registry);
         registry.persisted(970, "cluster.state.CapacityPolicy/1", CapacityPolicy.class, since(4));
         registry.persisted(
                 971,
@@ -69,5 +77,34 @@ final class ClusterFeatureTypes {
                 ClusterShutdown.ShutdownShortened.class,
                 since(4));
         registry.message(968, "vm.ShutdownStep", VmEntity.ShutdownStep.class, since(4));
+    }
+
+    private static void registerBackupJobs(KryoTypes.Registry registry) {
+        registry.persisted(973, "cluster.state.BackupJobs/1", BackupJobs.class, since(4));
+        registry.persisted(
+                974, "cluster.BackupTargetSet/1", BackupJobs.BackupTargetSet.class, since(4));
+        registry.persisted(
+                975,
+                "cluster.BackupTargetRemoved/1",
+                BackupJobs.BackupTargetRemoved.class,
+                since(4));
+        registry.persisted(
+                976, "cluster.BackupJobScheduled/1", BackupJobs.BackupJobScheduled.class, since(4));
+        registry.persisted(
+                977, "cluster.BackupJobRemoved/1", BackupJobs.BackupJobRemoved.class, since(4));
+        registry.persisted(
+                978, "cluster.BackupJobAttempted/1", BackupJobs.BackupJobAttempted.class, since(4));
+        registry.nested(979, BackupJobs.SetBackupTarget.class, since(4));
+        registry.nested(980, BackupJobs.RemoveBackupTarget.class, since(4));
+        registry.nested(981, BackupJobs.SetBackupJob.class, since(4));
+        registry.nested(982, BackupJobs.RemoveBackupJob.class, since(4));
+        registry.nested(983, BackupJobs.RunBackupJob.class, since(4));
+        registry.nested(984, BackupJobs.JobAttempt.class, since(4));
+        registry.nested(985, NamedTarget.class, since(4));
+        registry.nested(986, ScheduledJob.class, since(4));
+        registry.nested(987, CalendarRetention.class, since(4));
+        registry.nested(988, OffsiteRepository.class, since(4));
+        registry.nested(989, OffsiteCopy.class, since(4));
+        registry.message(990, "node.CopyOffsite", ServerQueryHandler.CopyOffsite.class, since(4));
     }
 }

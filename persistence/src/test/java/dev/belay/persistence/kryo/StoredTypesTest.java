@@ -20,10 +20,13 @@ import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
+import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.backup.NamedTarget;
+import dev.belay.decision.backup.ScheduledJob;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.cluster.ClusterEvent;
@@ -46,11 +49,13 @@ import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.CalendarRetention;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
+import dev.belay.model.OffsiteRepository;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
@@ -914,6 +919,42 @@ class StoredTypesTest {
         samples.put(
                 "cluster.CapacityPolicySet/1",
                 new CapacityPolicy.CapacityPolicySet(TIMESTAMP, true));
+        samples.putAll(backupJobSamples());
         return samples;
+    }
+
+    private static Map<String, Object> backupJobSamples() {
+        var target =
+                new NamedTarget(
+                        "nas",
+                        "/backup",
+                        Optional.of(new OffsiteRepository("s3:host/bucket", "/etc/belay/offsite")));
+        var job =
+                new ScheduledJob(
+                        "all",
+                        "nas",
+                        Optional.of("prod"),
+                        6,
+                        90,
+                        4,
+                        new CalendarRetention(7, 5, 12, "Europe/Berlin"));
+        var attempt =
+                new BackupPlan.BackupAttempt(
+                        TIMESTAMP, TIMESTAMP, Optional.of("/backup/web-1"), "On alpha");
+        return Map.of(
+                "cluster.state.BackupJobs/1",
+                new BackupJobs(List.of(target), List.of(job)),
+                "cluster.BackupTargetSet/1",
+                new BackupJobs.BackupTargetSet(TIMESTAMP, target),
+                "cluster.BackupTargetRemoved/1",
+                new BackupJobs.BackupTargetRemoved(TIMESTAMP, "nas"),
+                "cluster.BackupJobScheduled/1",
+                new BackupJobs.BackupJobScheduled(TIMESTAMP, job),
+                "cluster.BackupJobRemoved/1",
+                new BackupJobs.BackupJobRemoved(TIMESTAMP, "all"),
+                "cluster.BackupJobAttempted/1",
+                new BackupJobs.BackupJobAttempted(
+                        TIMESTAMP,
+                        new BackupJobs.JobAttempt("all", 2, new VmName("web"), true, attempt)));
     }
 }

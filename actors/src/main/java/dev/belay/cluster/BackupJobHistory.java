@@ -1,0 +1,58 @@
+package dev.belay.cluster;
+
+import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.vm.state.VmState;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Derives the results of all backup jobs from the journal. This class is thread-safe. */
+public final class BackupJobHistory {
+    private final Map<String, JobResults> resultsByJob = new TreeMap<>();
+
+    synchronized void apply(BackupJobs.Event event) {
+        switch (event) {
+            case BackupJobs.BackupJobScheduled(var at, var job) ->
+                    resultsByJob.merge(
+                            job.name(),
+                            JobResults.of(job, at),
+                            (results, _) -> results.rescheduled(job, at));
+            case BackupJobs.BackupJobRemoved(_, var name) -> resultsByJob.remove(name);
+            case BackupJobs.BackupJobAttempted(_, var result) ->
+                    resultsByJob.computeIfPresent(
+                            result.job(), (_, results) -> results.with(result));
+            case BackupJobs.BackupTargetSet(var at, var target) ->
+                    resultsByJob.replaceAll((_, results) ->
+                            results.job().target().equals(target.name())
+                                    ? results.rescheduled(results.job(), at)
+                                    : results);
+            case BackupJobs.BackupTargetRemoved _ -> {}
+        }
+    }
+
+    /**
+     * A VM that is new, has got a job's tag or runs for the first time is due from now on, not
+     * since the job was created.
+     */
+    synchronized void applyVmTransition(VmState before, Instant at, VmState after) {
+        if (after instanceof VmState.Present vm) {
+            resultsByJob.replaceAll((_, results) ->
+                    results.job().covers(vm)
+                                    && !(before instanceof VmState.Present previous
+                                            && results.job().covers(previous))
+                            ? results.restartedFor(vm.name(), at)
+                            : results);
+        }
+    }
+
+    public synchronized List<JobResults> all() {
+        return List.copyOf(resultsByJob.values());
+    }
+
+    public synchronized Optional<JobResults> find(String job) {
+        return Optional.ofNullable(resultsByJob.get(job));
+    }
+}

@@ -1,0 +1,56 @@
+package dev.belay.decision.backup;
+
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.BackupOptions;
+import dev.belay.model.CalendarRetention;
+import dev.belay.model.spec.VmSpec;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.util.Optional;
+
+/**
+ * A backup job as users define it: which VMs are backed up where and when.
+ *
+ * @param tag empty to select all VMs
+ * @param everyHours a divisor of 24
+ * @param minuteOfDay the time of one of each day's runs, in the retention's time zone
+ */
+public record ScheduledJob(
+        String name,
+        String target,
+        Optional<String> tag,
+        int everyHours,
+        int minuteOfDay,
+        int keepLast,
+        CalendarRetention retention) {
+    public static final int HOURS_PER_DAY = 24;
+
+    public boolean selects(VmSpec spec) {
+        return tag.stream().allMatch(spec.tags()::contains)
+                && BackupParameters.unsupportedReason(spec).isEmpty();
+    }
+
+    /** A selected VM has disks to back up only once it has run. */
+    public boolean covers(VmState.Present state) {
+        return selects(state.spec()) && state.vm().diskHistory().hasVmRun();
+    }
+
+    public BackupOptions options() {
+        return BackupOptions.ofJob(name, retention);
+    }
+
+    public LocalTime timeOfDay() {
+        return LocalTime.MIDNIGHT.plusMinutes(minuteOfDay);
+    }
+
+    Instant nextRunAfter(Instant time) {
+        var zone = ZoneId.of(retention.zone());
+        var run = LocalDate.ofInstant(time, zone).minusDays(1).atTime(timeOfDay());
+        while (!run.atZone(zone).toInstant().isAfter(time)) {
+            run = run.plusHours(everyHours);
+        }
+        return run.atZone(zone).toInstant();
+    }
+}

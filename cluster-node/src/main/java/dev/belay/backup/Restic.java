@@ -1,0 +1,204 @@
+package dev.belay.backup;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.input.Mappers;
+import dev.belay.model.OffsiteRepository;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Runs restic on one repository. Each restic snapshot holds one backup and those that it depends
+ * on. All methods block.
+ */
+public final class Restic {
+    static final String TAG = "belay";
+    static final String VM_TAG = "vm=";
+    static final String BACKUP_TAG = "backup=";
+
+    /** restic itself would retry an unreachable repository for 15 minutes. */
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
+
+    private final OffsiteRepository repository;
+    private final Map<String, String> environment;
+    private final Runnable onActivity;
+
+    public record Snapshot(String id, String vm, String backup, Instant copiedAt) {}
+
+    /**
+     * Reads the credentials.
+     *
+     * @param onActivity called several times a second while restic runs; throws to cancel
+     */
+    public Restic(OffsiteRepository repository, Runnable onActivity) throws IOException {
+        this.repository = repository;
+        this.onActivity = onActivity;
+        // A system service has no HOME, without which restic keeps no cache. Two threads leave the
+        // CPUs to the guests.
+        environment =
+                new HashMap<>(
+                        Map.of(
+                                "HOME",
+                                System.getProperty("user.home"),
+                                "GOMAXPROCS",
+                                "2",
+                                "RESTIC_PROGRESS_FPS",
+                                "1"));
+        environment.putAll(ResticCredentials.read(Path.of(repository.credentialsFile())));
+        environment.put("RESTIC_REPOSITORY", repository.location());
+    }
+
+    /** Checks that the repository is reachable and the password is right. */
+    public void connect() throws IOException {
+        requireInstalled();
+        var result = runBriefly("cat", "config", "--no-lock");
+        if (result.output().contains("wrong password")) {
+            throw new IOException(
+                    "The password in %s is wrong for %s"
+                            .formatted(repository.credentialsFile(), repository.location()));
+        }
+        if (!result.isSuccess()) {
+            throw unreachable(errorOf(result));
+        }
+    }
+
+    /**
+     * Only an operator does this. A job can be interrupted, and repeating an interrupted creation
+     * leaves an unusable repository.
+     */
+    public void create() throws IOException {
+        requireInstalled();
+        var result = runBriefly("init");
+        if (!result.isSuccess() && !result.output().contains("already")) {
+            throw new IOException("Cannot create the repository: " + errorOf(result));
+        }
+    }
+
+    private static void requireInstalled() throws IOException {
+        if (!Tool.run(CONNECT_TIMEOUT, List.of("restic", "version")).isSuccess()) {
+            throw new IOException(
+                    "restic is not installed. Install version 0.14 or newer, for example: apt install restic");
+        }
+    }
+
+    private Tool.Result runBriefly(String... arguments) throws IOException {
+        var deadline = TimeMark.after(CONNECT_TIMEOUT);
+        return command(Path.of("/"), List.of(arguments))
+                .run(_ -> {
+                    onActivity.run();
+                    if (deadline.hasPassed()) {
+                        throw unreachable(
+                                "no response within %d s".formatted(CONNECT_TIMEOUT.toSeconds()));
+                    }
+                });
+    }
+
+    private IOException unreachable(String detail) {
+        return new IOException(
+                "Cannot open %s. Check the address, the network and the keys in %s. A new repository needs 'belay backup offsite init' (%s)"
+                        .formatted(repository.location(), repository.credentialsFile(), detail));
+    }
+
+    /** Lists Belay's snapshots, oldest first. */
+    public List<Snapshot> snapshots(String... filter) throws IOException {
+        var snapshots = new ArrayList<Snapshot>();
+        runJson(
+                Path.of("/"),
+                Stream.concat(Stream.of("snapshots", "--no-lock", "--tag", TAG), Stream.of(filter))
+                        .toList(),
+                json -> {
+                    if (json.isObject()) {
+                        snapshots.add(
+                                new Snapshot(
+                                        json.path("id").asText(),
+                                        tag(json, VM_TAG),
+                                        tag(json, BACKUP_TAG),
+                                        Instant.parse(json.path("time").asText())));
+                    }
+                });
+        snapshots.sort(Comparator.comparing(Snapshot::copiedAt));
+        return snapshots;
+    }
+
+    private static String tag(JsonNode snapshot, String prefix) {
+        return snapshot.path("tags")
+                .valueStream()
+                .map(JsonNode::asText)
+                .filter(tag -> tag.startsWith(prefix))
+                .map(tag -> tag.substring(prefix.length()))
+                .filter(BackupDirectory.FILE_NAME.asMatchPredicate())
+                .findFirst()
+                .orElse("unknown");
+    }
+
+    void run(String... arguments) throws IOException {
+        run(
+                command(
+                        Path.of("/"),
+                        Stream.concat(Stream.of("--quiet"), Stream.of(arguments)).toList()));
+    }
+
+    /**
+     * Passes each JSON message, or each element of a JSON array, to the consumer on another thread.
+     */
+    void runJson(Path directory, List<String> arguments, Consumer<JsonNode> consumer)
+            throws IOException {
+        run(
+                command(directory, Stream.concat(Stream.of("--json"), arguments.stream()).toList())
+                        .withOutputReader(output -> {
+                            try (var messages =
+                                    Mappers.PLAIN
+                                            .readerFor(JsonNode.class)
+                                            .<JsonNode>readValues(output)) {
+                                while (messages.hasNextValue()) {
+                                    consumer.accept(messages.nextValue());
+                                }
+                            }
+                        }));
+    }
+
+    private void run(Tool tool) throws IOException {
+        var result = tool.run(_ -> onActivity.run());
+        if (!result.isSuccess()) {
+            throw new IOException("restic failed: " + errorOf(result));
+        }
+    }
+
+    /**
+     * After errors on single files, restic's last line only counts them, so the first one is the
+     * cause.
+     */
+    private static String errorOf(Tool.Result result) {
+        return result.output()
+                .lines()
+                .filter(line ->
+                        line.startsWith("Fatal: ") || line.startsWith("ignoring error for "))
+                .findFirst()
+                .orElseGet(result::errorMessage)
+                .replaceFirst("^(Fatal:|ignoring error for) ", "");
+    }
+
+    private Tool command(Path directory, List<String> arguments) {
+        return Tool.of(
+                        Stream.concat(
+                                        Stream.of(
+                                                "env",
+                                                "-C",
+                                                directory.toString(),
+                                                "nice",
+                                                "restic"),
+                                        arguments.stream())
+                                .toList())
+                .withEnvironment(environment);
+    }
+}

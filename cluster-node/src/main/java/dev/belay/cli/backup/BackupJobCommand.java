@@ -1,0 +1,136 @@
+package dev.belay.cli.backup;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.TextTable;
+import java.util.Optional;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** Implements {@code belay backup job} and {@code belay backup jobs}. */
+@Command(name = "job", description = "Add, change, run or remove a backup job.")
+@SuppressWarnings("NullAway.Init") // picocli sets the parent.
+final class BackupJobCommand {
+    private static final String RESULTS_HINT = "For the results: belay backup jobs";
+
+    @ParentCommand private BackupCommand parent;
+
+    @Command(
+            aliases = "add",
+            description =
+                    "Add a job, or replace all its settings. A new or changed job runs at once.")
+    int set(
+            @Parameters(paramLabel = "<name>", description = "Job name") String name,
+            @Mixin BackupJobOptions options) {
+        var body = options.toJson();
+        return parent.connection.run(session -> {
+            var response = session.client().send("PUT", path(name), ApiClient.Content.json(body));
+            var job =
+                    response.body()
+                            .valueStream()
+                            .filter(entry -> entry.path("name").asText().equals(name))
+                            .findFirst()
+                            .orElseThrow();
+            session.printSummary(
+                    response,
+                    () ->
+                            "%s%nIt selects %d VM(s) now. %s"
+                                    .formatted(
+                                            describe(job), job.path("vms").size(), RESULTS_HINT));
+        });
+    }
+
+    @Command(description = "Run a job now, in the background.")
+    int run(@Parameters(paramLabel = "<name>", description = "Job name") String name) {
+        return parent.connection.run(session ->
+                session.printSummary(
+                        session.client().sendWithoutBody("POST", path(name) + "/run"),
+                        () -> "Started the job %s. %s".formatted(name, RESULTS_HINT)));
+    }
+
+    @Command(aliases = "rm", description = "Remove a job. Its backups are kept.")
+    int remove(@Parameters(paramLabel = "<name>", description = "Job name") String name) {
+        return parent.connection.run(session ->
+                session.printSummary(
+                        session.client().sendWithoutBody("DELETE", path(name)),
+                        () -> "Removed the job %s. Its backups are kept.".formatted(name)));
+    }
+
+    @Command(name = "list", aliases = "ls", hidden = true)
+    int listJobs() {
+        return parent.jobs();
+    }
+
+    static void list(Session session) throws InterruptedException {
+        var response = session.client().get("/backup-jobs");
+        session.print(
+                response,
+                () -> {
+                    if (response.body().isEmpty()) {
+                        session.println(
+                                "There are no backup jobs. To add one: belay backup job set --help");
+                    }
+                    response.body().forEach(job -> print(session, job));
+                });
+    }
+
+    private static void print(Session session, JsonNode job) {
+        session.println(describe(job));
+        var rows = ApiClient.MAPPER.createArrayNode();
+        for (var vm : job.path("vms")) {
+            var note =
+                    Stream.of(
+                                    remark(vm, "failed", "FAILED. "),
+                                    remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
+                                    remark(vm, "copied", "Off-site copy: ")
+                                            .filter(text -> text.contains("not removed")),
+                                    remark(vm, "saved", "OK. "))
+                            .flatMap(Optional::stream)
+                            .findFirst();
+            rows.addObject()
+                    .put("vm", vm.path("vm").asText())
+                    .put("saved", time(vm.at("/saved/began")))
+                    .put("off-site", time(vm.at("/copied/ended")))
+                    .put("next", time(vm.path("next")))
+                    .put("note", note.orElse(vm.hasNonNull("next") ? "-" : "It has never run"));
+        }
+        BackupCommand.printTable(
+                session, rows, "It selects no VM.", "vm", "saved", "off-site", "next", "note");
+        session.println("");
+    }
+
+    private static Optional<String> remark(JsonNode vm, String attempt, String prefix) {
+        return Optional.ofNullable(vm.path(attempt).path("remark").textValue()).map(prefix::concat);
+    }
+
+    private static String time(JsonNode value) {
+        return TextTable.formatValue(value).replaceFirst("\\.\\d+", "");
+    }
+
+    private static String describe(JsonNode job) {
+        int hours = job.path("everyHours").asInt();
+        return "%s: %s to %s, %s %s (%s). Keeps the last %s, and %s daily, %s weekly and %s monthly."
+                .formatted(
+                        job.path("name").asText(),
+                        job.hasNonNull("tag")
+                                ? "VMs tagged " + job.path("tag").asText()
+                                : "all VMs",
+                        job.path("target").asText(),
+                        hours == 24 ? "daily at" : "every %d h from".formatted(hours),
+                        job.path("at").asText(),
+                        job.path("zone").asText(),
+                        job.path("keepLast"),
+                        job.path("keepDaily"),
+                        job.path("keepWeekly"),
+                        job.path("keepMonthly"));
+    }
+
+    private static String path(String name) {
+        return "/backup-jobs/" + ApiPaths.encode(name);
+    }
+}

@@ -1,0 +1,103 @@
+package dev.belay.cli.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.client.ApiClient;
+import java.time.ZoneId;
+import java.util.Optional;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** The options of {@code belay backup job set}. */
+@SuppressWarnings("NullAway.Init") // picocli sets the command's specification.
+final class BackupJobOptions {
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec command;
+
+    @Option(
+            names = "--target",
+            required = true,
+            paramLabel = "<name>",
+            description = "Where to write; see belay backup targets")
+    private String target = "";
+
+    @Option(names = "--all", description = "Back up all VMs, including future ones")
+    private boolean all;
+
+    @Option(
+            names = "--tag",
+            paramLabel = "<tag>",
+            description = "Back up the VMs that have this tag, including future ones")
+    private Optional<String> tag = Optional.empty();
+
+    @Option(
+            names = "--every",
+            paramLabel = "<interval>",
+            description = "hour, 2h, 3h, 4h, 6h, 8h, 12h or day. Default: day")
+    private String every = "day";
+
+    @Option(
+            names = "--at",
+            paramLabel = "<time>",
+            description = "Local time of one of each day's runs. Default: 03:00")
+    private Optional<String> timeOfDay = Optional.empty();
+
+    @Option(
+            names = "--keep-last",
+            paramLabel = "<number>",
+            description = "Newest backups to keep. Default: those of one day")
+    private Optional<Integer> keepLast = Optional.empty();
+
+    @Option(
+            names = "--keep-daily",
+            paramLabel = "<number>",
+            description = "Days for which to keep one backup each. Default: 7")
+    private Optional<Integer> keepDaily = Optional.empty();
+
+    @Option(
+            names = "--keep-weekly",
+            paramLabel = "<number>",
+            description = "Weeks for which to keep one backup each. Default: 4")
+    private Optional<Integer> keepWeekly = Optional.empty();
+
+    @Option(
+            names = "--keep-monthly",
+            paramLabel = "<number>",
+            description = "Months for which to keep one backup each. Default: 3")
+    private Optional<Integer> keepMonthly = Optional.empty();
+
+    ObjectNode toJson() {
+        if (all == tag.filter(text -> !text.isBlank()).isPresent()) {
+            throw new ParameterException(
+                    command.commandLine(), "Specify either --all or --tag <tag>");
+        }
+        var body =
+                ApiClient.MAPPER
+                        .createObjectNode()
+                        .put("target", target)
+                        .put("everyHours", everyHours())
+                        .put("zone", ZoneId.systemDefault().getId());
+        tag.ifPresent(text -> body.put("tag", text));
+        timeOfDay.ifPresent(text -> body.put("at", text));
+        keepLast.ifPresent(count -> body.put("keepLast", count));
+        keepDaily.ifPresent(count -> body.put("keepDaily", count));
+        keepWeekly.ifPresent(count -> body.put("keepWeekly", count));
+        keepMonthly.ifPresent(count -> body.put("keepMonthly", count));
+        return body;
+    }
+
+    private int everyHours() {
+        return switch (every) {
+            case "hour" -> 1;
+            case "day", "1d" -> 24;
+            case "1h", "2h", "3h", "4h", "6h", "8h", "12h", "24h" ->
+                    Integer.parseInt(every.replace("h", ""));
+            default ->
+                    throw new ParameterException(
+                            command.commandLine(),
+                            "--every must be hour, 2h, 3h, 4h, 6h, 8h, 12h or day, not '%s'"
+                                    .formatted(every));
+        };
+    }
+}

@@ -1,0 +1,198 @@
+package dev.belay.feature.backup;
+
+import dev.belay.cluster.BackupJobHistory;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.backup.Attempts;
+import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.backup.NamedTarget;
+import dev.belay.decision.backup.ScheduledJob;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Caller;
+import dev.belay.http.QueryParameters;
+import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.Responses;
+import dev.belay.http.RouteTable;
+import dev.belay.input.FieldReader;
+import dev.belay.model.OffsiteRepository;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** Serves {@code /backup-targets} and {@code /backup-jobs}. */
+public record BackupJobResource(ApiContext api, BackupJobHistory history) implements Resource {
+    public record TargetView(
+            String name,
+            String directory,
+            Optional<String> repository,
+            Optional<String> credentials) {}
+
+    public record JobView(
+            String name,
+            String target,
+            Optional<String> tag,
+            int everyHours,
+            String at,
+            String zone,
+            int keepLast,
+            int keepDaily,
+            int keepWeekly,
+            int keepMonthly,
+            List<VmResultView> vms) {}
+
+    /**
+     * One VM's results in a job.
+     *
+     * @param next empty until the VM has run
+     * @param copied the latest complete off-site copy
+     */
+    public record VmResultView(
+            VmName vm,
+            Optional<Instant> next,
+            Optional<BackupAttempt> saved,
+            Optional<BackupAttempt> failed,
+            Optional<BackupAttempt> copied,
+            Optional<BackupAttempt> copyFailed) {}
+
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listBackupTargets", request -> api.respondWith(targetViews(read(request))));
+        routes.onWithPathParameter(
+                "setBackupTarget",
+                (name, request) ->
+                        changeTargets(
+                                request,
+                                new BackupJobs.SetBackupTarget(
+                                        parse(
+                                                request,
+                                                "directory, repository and credentials",
+                                                fields ->
+                                                        BackupJobParser.target(
+                                                                BackupJobParser.name(name),
+                                                                fields)))));
+        routes.onWithPathParameter(
+                "removeBackupTarget",
+                (name, request) ->
+                        changeTargets(
+                                request,
+                                new BackupJobs.RemoveBackupTarget(BackupJobParser.name(name))));
+        routes.on(
+                "listBackupJobs",
+                request -> api.respondWith(jobViews(read(request), Caller.of(request))));
+        routes.onWithPathParameter(
+                "setBackupJob",
+                (name, request) ->
+                        changeJobs(
+                                request,
+                                new BackupJobs.SetBackupJob(
+                                        parse(
+                                                request,
+                                                "target, and optionally tag, schedule and retention",
+                                                fields ->
+                                                        BackupJobParser.job(
+                                                                BackupJobParser.name(name),
+                                                                fields)))));
+        routes.onWithPathParameter(
+                "removeBackupJob",
+                (name, request) ->
+                        changeJobs(
+                                request,
+                                new BackupJobs.RemoveBackupJob(BackupJobParser.name(name))));
+        routes.onWithPathParameter(
+                "runBackupJob",
+                (name, request) ->
+                        changeJobs(
+                                request, new BackupJobs.RunBackupJob(BackupJobParser.name(name))));
+    }
+
+    private BackupJobs read(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return api.state(Singletons.BACKUP_JOBS);
+    }
+
+    private static <T> T parse(
+            HttpRequest request, String expectedFields, Function<FieldReader, T> parser) {
+        QueryParameters.parseAndValidate(request);
+        return RequestBody.read((HttpEntity.Strict) request.entity(), expectedFields, parser);
+    }
+
+    private HttpResponse changeTargets(HttpRequest request, BackupJobs.Input input) {
+        return Responses.json(200, targetViews(submit(request, "change a backup target", input)));
+    }
+
+    private HttpResponse changeJobs(HttpRequest request, BackupJobs.Input input) {
+        return Responses.json(
+                200, jobViews(submit(request, "change a backup job", input), Caller.of(request)));
+    }
+
+    private BackupJobs submit(HttpRequest request, String description, BackupJobs.Input input) {
+        QueryParameters.parseAndValidate(request);
+        BackupResource.requireAccessToAllVms(Caller.of(request));
+        return api.submit(request, description, Singletons.BACKUP_JOBS, input);
+    }
+
+    private static List<TargetView> targetViews(BackupJobs state) {
+        return state.targets().stream()
+                .map(target ->
+                        new TargetView(
+                                target.name(),
+                                target.directory(),
+                                target.offsite().map(OffsiteRepository::location),
+                                target.offsite().map(OffsiteRepository::credentialsFile)))
+                .toList();
+    }
+
+    private List<JobView> jobViews(BackupJobs state, Caller caller) {
+        return state.jobs().stream().map(job -> jobView(job, state.targetOf(job), caller)).toList();
+    }
+
+    private JobView jobView(ScheduledJob job, NamedTarget target, Caller caller) {
+        var results = history.find(job.name()).orElse(JobResults.of(job, Instant.now()));
+        var vms =
+                api.reader().vms().stream()
+                        .filter(vm -> job.selects(vm.spec()) && caller.canAccess(vm.name()))
+                        .sorted(Comparator.comparing(vm -> vm.name().value()))
+                        .map(vm -> resultView(results, target, vm))
+                        .toList();
+        var retention = job.retention();
+        return new JobView(
+                job.name(),
+                job.target(),
+                job.tag(),
+                job.everyHours(),
+                job.timeOfDay().toString(),
+                retention.zone(),
+                job.keepLast(),
+                retention.days(),
+                retention.weeks(),
+                retention.months(),
+                vms);
+    }
+
+    private static VmResultView resultView(
+            JobResults results, NamedTarget target, VmState.Present vm) {
+        var step = new JobResults.Step(vm.name(), false);
+        // Until a VM has run, any results belong to an earlier VM of that name.
+        var backups =
+                Optional.of(results.attempts(step)).filter(_ -> vm.vm().diskHistory().hasVmRun());
+        var copies =
+                backups.flatMap(_ -> target.offsite())
+                        .map(_ -> results.attempts(new JobResults.Step(vm.name(), true)));
+        return new VmResultView(
+                vm.name(),
+                backups.flatMap(_ -> results.nextAttemptAt(step, Instant.now())),
+                backups.flatMap(Attempts::lastSuccess),
+                backups.flatMap(Attempts::lastFailure),
+                copies.flatMap(Attempts::lastSuccess),
+                copies.flatMap(Attempts::lastFailure));
+    }
+}

@@ -1,0 +1,41 @@
+package dev.belay.backup;
+
+import static java.util.stream.Collectors.joining;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class ResticCredentialsTest {
+    @Test
+    void acceptsShellAndWindowsSyntax() throws IOException {
+        var text =
+                "\uFEFF# keys\r\nexport RESTIC_PASSWORD='a b=#$c'\r\n\r\nAWS_ACCESS_KEY_ID = key\r\n";
+
+        assertThat(ResticCredentials.parse(text, "file"))
+                .isEqualTo(Map.of("RESTIC_PASSWORD", "a b=#$c", "AWS_ACCESS_KEY_ID", "key"));
+    }
+
+    @Test
+    void quotedValuesAreReadUnchanged() throws IOException {
+        var random = new Random(79);
+        for (int round = 0; round < 500; round++) {
+            var password =
+                    random.ints(random.nextInt(30), ' ', '~')
+                            .mapToObj(Character::toString)
+                            .collect(joining());
+            assertThat(ResticCredentials.parse("RESTIC_PASSWORD='" + password + "'", "file"))
+                    .containsEntry("RESTIC_PASSWORD", password);
+        }
+    }
+
+    @Test
+    void errorNamesLineWithoutQuotingIt() {
+        assertThatThrownBy(() -> ResticCredentials.parse("\nmy secret", "file"))
+                .hasMessageContaining("Line 2")
+                .hasMessageNotContaining("secret");
+    }
+}

@@ -1,0 +1,133 @@
+package dev.belay.system;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.backup.BackupDirectory;
+import dev.belay.lab.Lab;
+import dev.belay.lab.LabOptions;
+import dev.belay.os.Directories;
+import dev.belay.os.DurableFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs a backup job with an off-site copy on a real S3 server, and restores from the bucket into
+ * another cluster.
+ */
+@Tag("backup")
+class BackupJobTest {
+    private final Path directory;
+    private final Path credentials;
+
+    BackupJobTest(@TempDir Path directory) {
+        this.directory = directory;
+        credentials = directory.resolve("offsite.env");
+    }
+
+    @Test
+    void emptyClusterRestoresFromBucketAndPassword() throws IOException {
+        var fetched = Files.createDirectory(directory.resolve("fetched"));
+        String checksum;
+        try (var lab = startLab("jobs");
+                var s3 = new S3Server(directory.resolve("s3"), hostAddress(lab))) {
+            var cluster = new ClusterDriver(lab);
+            var offsite =
+                    " --repository %s --credentials %s"
+                            .formatted(s3.awaitRepository(), credentials);
+            checksum = runJob(cluster, offsite);
+            Directories.delete(directory.resolve("nas"));
+            Script.run(
+                    ("../../belay backup offsite fetch web --to " + fetched + offsite)
+                            .split(" ", -1));
+
+            s3.kill();
+            assertThatThrownBy(() -> cluster.belay("backup offsite list" + offsite))
+                    .hasMessageContaining("Cannot open s3:");
+        }
+        try (var lab = startLab("empty")) {
+            var cluster = new ClusterDriver(lab);
+            cluster.belay(
+                    "vm restore %s --wait"
+                            .formatted(BackupDirectory.listIn(fetched).getLast().path()));
+            assertThat(
+                            ChecksummedVm.checksumOf(
+                                    lab.disksDirectory(cluster.serverOf("web"))
+                                            .resolve("legs/web/data.raw")))
+                    .isEqualTo(checksum);
+        }
+    }
+
+    /** The nodes have their own loopback, so they reach this machine on the lab's bridge. */
+    private static String hostAddress(Lab lab) {
+        return lab.apiUri("alpha").getHost().replaceFirst("\\d+$", "1");
+    }
+
+    private static Lab startLab(String name) {
+        return Lab.up(
+                LabOptions.of(name, 2, 1)
+                        .withStartupTimeout(ClusterDriver.TIMEOUT)
+                        .boundToThisProcess());
+    }
+
+    /** Returns the checksum of the disk in the last backup. */
+    private String runJob(ClusterDriver cluster, String offsite) throws IOException {
+        setPassword("right");
+        cluster.belay("backup offsite init" + offsite);
+        cluster.belay(
+                "backup target set nas "
+                        + Files.createDirectory(directory.resolve("nas"))
+                        + offsite);
+        cluster.belay("backup job set hourly --target nas --tag prod --every hour --keep-last 1");
+        var web = ChecksummedVm.create(cluster, "web", "{'tags': ['prod']}");
+        var _ = ChecksummedVm.create(cluster, "untagged", "{}");
+        awaitCopied(cluster);
+        assertThat(cluster.belay("backup missing")).contains("untagged").doesNotContain("web");
+
+        web.writeAtRandom(new Random(79));
+        var checksum = web.checksum();
+        setPassword("wrong");
+        cluster.belay("backup job run hourly");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.overview())
+                                .contains("has not copied web off site", "is wrong for s3:"));
+
+        setPassword("right");
+        cluster.belay("backup job run hourly");
+        awaitCopied(cluster);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() -> assertThat(cluster.overview()).doesNotContain("off site"));
+
+        cluster.deleteVm("web");
+        assertThat(cluster.belay("backup catalog nas")).contains("web (deleted)", "incremental");
+        return checksum;
+    }
+
+    private void setPassword(String password) throws IOException {
+        DurableFile.writeSecret(
+                credentials, (S3Server.KEYS + "RESTIC_PASSWORD=" + password).getBytes(UTF_8));
+    }
+
+    private static void awaitCopied(ClusterDriver cluster) {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() -> {
+                    var result =
+                            cluster.lab().get("/api/v1/backup-jobs").orElseThrow().at("/0/vms/0");
+                    assertThat(result.at("/copied/folder").textValue())
+                            .as("%s", result)
+                            .isNotNull()
+                            .isEqualTo(result.at("/saved/folder").textValue());
+                    assertThat(Instant.parse(result.path("next").asText())).isInTheFuture();
+                    assertThat(result.at("/copied/remark").asText()).doesNotContain("not removed");
+                });
+    }
+}
