@@ -13,7 +13,7 @@ final class OptionInsertingWriter extends PrintWriter {
     /** Omits the commands that work on local files and take no connection options. */
     private static final Pattern COMMAND =
             Pattern.compile(
-                    "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster(?! recover| set-address)|alert|tasks|spread)\\b");
+                    "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster(?! recover| set-address)|backup(?! offsite)|alert|tasks|spread)\\b");
 
     /** Matches the only JSON field that is rewritten. */
     private static final Pattern EXPLANATION =

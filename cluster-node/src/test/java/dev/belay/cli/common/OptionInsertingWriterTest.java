@@ -38,12 +38,12 @@ class OptionInsertingWriterTest {
 
     @Test
     void leavesOfflineCommandsUnchanged() {
-        var text = "Use belay cluster set-address, or belay cluster recover";
+        var text = "Use belay cluster set-address, belay backup offsite or belay cluster recover";
         assertThat(render(text, " --lab x", false)).isEqualTo(text);
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"status", "what-if", "drill", "image", "cluster", "alert"})
+    @ValueSource(strings = {"status", "what-if", "drill", "image", "cluster", "alert", "backup"})
     void insertsOptionsAfterCommandName(String command) {
         assertThat(render("Run: belay " + command, " --lab x", false))
                 .endsWith(command + " --lab x");
