@@ -10,11 +10,15 @@ import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import dev.belay.os.Directories;
 import dev.belay.os.DurableFile;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,10 +31,33 @@ import org.junit.jupiter.api.io.TempDir;
 class BackupJobTest {
     private final Path directory;
     private final Path credentials;
+    private final Path share;
+    private final Path target;
 
     BackupJobTest(@TempDir Path directory) {
         this.directory = directory;
         credentials = directory.resolve("offsite.env");
+        share = directory.resolve("share");
+        target = share.resolve("nas");
+    }
+
+    /** A lab's nodes see only what was mounted before they started. */
+    @BeforeEach
+    void mountShare() throws IOException {
+        Files.createDirectory(share);
+        Script.run("mount", "-t", "tmpfs", "-o", "size=256m", "belay-test", share.toString());
+    }
+
+    @AfterEach
+    void unmountShare() throws IOException {
+        Script.run("umount", "--lazy", share.toString());
+    }
+
+    private Closeable fillShare(long bytesLeft) throws IOException {
+        var filler = share.resolve("filler");
+        long size = Files.getFileStore(share).getUsableSpace() - bytesLeft;
+        Script.run("fallocate", "-l", Long.toString(size), filler.toString());
+        return () -> Files.delete(filler);
     }
 
     @Test
@@ -44,10 +71,9 @@ class BackupJobTest {
                     " --repository %s --credentials %s"
                             .formatted(s3.awaitRepository(), credentials);
             checksum = runJob(cluster, offsite);
-            Directories.delete(directory.resolve("nas"));
-            Script.run(
-                    ("../../belay backup offsite fetch web --to " + fetched + offsite)
-                            .split(" ", -1));
+            fetch(fetched, offsite);
+            checkFailedFetches(offsite);
+            Directories.delete(target);
 
             s3.kill();
             assertThatThrownBy(() -> cluster.belay("backup offsite list" + offsite))
@@ -82,10 +108,7 @@ class BackupJobTest {
     private String runJob(ClusterDriver cluster, String offsite) throws IOException {
         setPassword("right");
         cluster.belay("backup offsite init" + offsite);
-        cluster.belay(
-                "backup target set nas "
-                        + Files.createDirectory(directory.resolve("nas"))
-                        + offsite);
+        cluster.belay("backup target set nas " + Files.createDirectory(target) + offsite);
         cluster.belay("backup job set hourly --target nas --tag prod --every hour --keep-last 1");
         var web = ChecksummedVm.create(cluster, "web", "{'tags': ['prod']}");
         var _ = ChecksummedVm.create(cluster, "untagged", "{}");
@@ -94,6 +117,7 @@ class BackupJobTest {
 
         web.writeAtRandom(new Random(79));
         var checksum = web.checksum();
+        checkFullTarget(cluster);
         setPassword("wrong");
         cluster.belay("backup job run hourly");
         await().atMost(ClusterDriver.TIMEOUT)
@@ -110,6 +134,38 @@ class BackupJobTest {
         cluster.deleteVm("web");
         assertThat(cluster.belay("backup catalog nas")).contains("web (deleted)", "incremental");
         return checksum;
+    }
+
+    /** The next backup must still include the changes that this one failed to save. */
+    private void checkFullTarget(ClusterDriver cluster) throws IOException {
+        var backups = BackupDirectory.listIn(target);
+        try (var _ = fillShare(64 * 1024)) {
+            cluster.belay("backup job run hourly");
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .untilAsserted(() -> {
+                        assertThat(cluster.overview())
+                                .contains("has not backed up web")
+                                .contains("Not enough free space in " + target);
+                        assertThat(BackupDirectory.listIn(target)).isEqualTo(backups);
+                    });
+        }
+    }
+
+    private void checkFailedFetches(String offsite) throws IOException {
+        var empty = Files.createDirectory(share.resolve("empty"));
+        try (var _ = fillShare(0)) {
+            assertThatThrownBy(() -> fetch(empty, offsite)).hasMessageContaining("no space left");
+            assertThat(empty).isEmptyDirectory();
+        }
+
+        var fullBackup = BackupDirectory.listIn(target).getFirst();
+        Files.write(fullBackup.path().resolve("data.qcow2"), new byte[4], StandardOpenOption.WRITE);
+        assertThatThrownBy(() -> fetch(target, offsite))
+                .hasMessageContaining("already has a damaged or different copy");
+    }
+
+    private static void fetch(Path into, String offsite) throws IOException {
+        Script.run(("../../belay backup offsite fetch web --to " + into + offsite).split(" ", -1));
     }
 
     private void setPassword(String password) throws IOException {
