@@ -71,9 +71,9 @@ class BackupJobTest {
                     " --repository %s --credentials %s"
                             .formatted(s3.awaitRepository(), credentials);
             checksum = runJob(cluster, offsite);
-            fetch(fetched, offsite);
             checkFailedFetches(offsite);
             Directories.delete(target);
+            fetch(fetched, offsite);
 
             s3.kill();
             assertThatThrownBy(() -> cluster.belay("backup offsite list" + offsite))
