@@ -58,6 +58,15 @@ wanted() { [[ ,$package_forms, = *,$1,* ]]; }
 # beans, and java.compiler.
 java_modules=java.naming,java.net.http,java.sql,jdk.jfr,jdk.management,jdk.unsupported
 
+# Java searches the class path for each listed security provider that the runtime lacks, which loads all of Bouncy Castle.
+list_bundled_providers() { # <java.security>
+  local provider number=0
+  sed -i '/^security\.provider\.[0-9]/d' "$1"
+  for provider in SUN SunRsaSign SunEC SunJSSE SunJCE SunSASL JdkLDAP; do
+    echo "security.provider.$((++number))=$provider"
+  done >>"$1"
+}
+
 make_java() {
   local source=()
   if [ ! -d "$JAVA_HOME/jmods" ] && ! "$JAVA_HOME/bin/jlink" --help | grep -q 'run-time image enabled'; then
@@ -67,6 +76,7 @@ make_java() {
   "$JAVA_HOME/bin/jlink" "${source[@]}" --add-modules "$java_modules" --strip-java-debug-attributes --no-header-files --no-man-pages \
     --output "$home/java"
   rm -rf "$packages/.jdk"
+  list_bundled_providers "$home/java/conf/security/java.security"
   "$home/java/bin/java" -version || {
     # Debian 13's, fetched for an older system, needs a newer libc than that has.
     echo "The runtime built from $JAVA_HOME does not run on this system. Install another JDK 25 and set JAVA_HOME."

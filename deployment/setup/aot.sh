@@ -51,6 +51,7 @@ export LC_ALL=C
 jars=("$lib"/*.jar)
 class_path=$(IFS=: && echo "${jars[*]}")
 java=("$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:+UseCompactObjectHeaders -XX:TieredStopAtLevel=1
+  -XX:+UnlockDiagnosticVMOptions -XX:-AOTRecordTraining
   --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
 
 run() { # <name> <more flags…>
@@ -94,7 +95,7 @@ fi
 for path in servers vms events; do
   get "$path" >/dev/null
 done
-"${java[@]}" -Xmx1g -XX:AOTCacheOutput="$work/command.aot" -cp "$class_path" dev.belay.Main server list --api http://127.0.0.1:27350 \
+"${java[@]}" -Xmx1g -XX:AOTCacheOutput="$work/command.aot" -cp "$class_path" dev.belay.Main vm list --api http://127.0.0.1:27350 \
   >"$work/command.log" 2>&1 || true
 [ ! -s "$work/command.aot" ] || mv "$work/command.aot" "$(dirname "$lib")"
 kill "$node" 2>/dev/null || true # it ended by itself

@@ -9,7 +9,6 @@
     <queueSize>4096</queueSize>
     <neverBlock>true</neverBlock>
     <maxFlushTime>200</maxFlushTime>
-    <filter class="dev.belay.node.SeedNodeLogFilter"/>
     <appender-ref ref="console"/>
   </appender>
   <!-- Ratis and Pekko log every election and lost connection at INFO and WARN. -->

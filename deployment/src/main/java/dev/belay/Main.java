@@ -1,10 +1,12 @@
 package dev.belay;
 
 import dev.belay.cli.CliCommands;
+import dev.belay.cli.client.ApiClient;
 import dev.belay.doctor.DoctorCommand;
 import dev.belay.lab.Demo;
 import dev.belay.lab.LabCommand;
 import dev.belay.node.NodeCommand;
+import dev.belay.os.Threads;
 import dev.belay.setup.InitCommand;
 import dev.belay.setup.JoinCommand;
 import dev.belay.setup.RecoverCommand;
@@ -40,6 +42,10 @@ public final class Main {
                     withVersion(new CommandLine(new NodeCommand()).setCommandName("belay node"))
                             .execute(Arrays.copyOfRange(args, 1, args.length)));
         }
+        // Searching all jars for Groovy and loading unused converters would delay every command.
+        System.setProperty("picocli.disable.closures", "true");
+        System.setProperty("picocli.converters.excludes", "java\\.sql\\..*");
+        Threads.daemon("warm-up").start(ApiClient::warmUp);
         System.exit(
                 CliCommands.withConciseErrors(LabCommand.withErrorHandler(commandLine(args)))
                         .execute(LabCommand.hoistCommonOptions(args)));
@@ -51,7 +57,9 @@ public final class Main {
      */
     static CommandLine commandLine(String... args) {
         var commandLine = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
-        selectCommands(args).forEach(commandLine::addSubcommand);
+        selectCommands(args)
+                .forEach(command ->
+                        commandLine.addSubcommand(CliCommands.forArguments(command, args)));
         // These two work on the node's files, which the API client's package must not depend on.
         var cluster = commandLine.getSubcommands().get("cluster");
         if (cluster != null) {
@@ -69,7 +77,7 @@ public final class Main {
         allCommands.add(new DoctorCommand());
         allCommands.add(new InitCommand());
         allCommands.add(new JoinCommand());
-        allCommands.addAll(CliCommands.all());
+        allCommands.addAll(CliCommands.candidates());
         var matching = allCommands.stream().filter(command -> isSelected(command, args)).toList();
         return matching.isEmpty() ? allCommands : matching;
     }

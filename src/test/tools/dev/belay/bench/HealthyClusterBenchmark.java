@@ -54,7 +54,7 @@ final class HealthyClusterBenchmark {
         return lab.status().nodes().stream().map(node -> node.jvmPid().orElseThrow()).toList();
     }
 
-    private static double cpuSeconds(long pid) {
+    static double cpuSeconds(long pid) {
         var stat = readFile("/proc/" + pid + "/stat");
         // Skip the program name, which may contain spaces. Indexes 11 and 12 are then utime and
         // stime (fields 14 and 15 in proc(5)).
@@ -63,16 +63,20 @@ final class HealthyClusterBenchmark {
     }
 
     static double residentMib(long pid) {
+        return memoryMib(pid, "VmRSS:");
+    }
+
+    static double memoryMib(long pid, String field) {
         return readFile("/proc/" + pid + "/status")
                         .lines()
-                        .filter(line -> line.startsWith("VmRSS:"))
+                        .filter(line -> line.startsWith(field))
                         .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
                         .findFirst()
                         .orElseThrow()
                 / 1024.0;
     }
 
-    private static String readFile(String file) {
+    static String readFile(String file) {
         try {
             return Files.readString(Path.of(file));
         } catch (IOException e) {
@@ -139,7 +143,7 @@ final class HealthyClusterBenchmark {
         }
     }
 
-    private static long nextEventOffset(Lab lab) {
+    static long nextEventOffset(Lab lab) {
         long nextOffset = 1;
         while (true) {
             var page = lab.get("/api/v1/events?max=1000&from=" + nextOffset).orElseThrow();
@@ -151,6 +155,10 @@ final class HealthyClusterBenchmark {
     }
 
     private static int countFencings(Lab lab, long fromOffset) {
+        return countEvents(lab, fromOffset, "ServerFenced");
+    }
+
+    static int countEvents(Lab lab, long fromOffset, String eventType) {
         var count = 0;
         long nextOffset = fromOffset;
         while (true) {
@@ -160,7 +168,7 @@ final class HealthyClusterBenchmark {
             }
             for (var event : page.path("events")) {
                 var type = event.path("event").path("type").asText();
-                count += type.equals("ServerFenced") ? 1 : 0;
+                count += type.equals(eventType) ? 1 : 0;
             }
             nextOffset = page.path("next").asLong();
         }

@@ -13,8 +13,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * A benchmark cluster on this machine, with two servers, a witness and one VM. The VM has a disk
- * and a NIC but no operating system, so that it takes no CPU time from the nodes.
+ * A benchmark cluster on this machine, by default with two servers, a witness and one VM. The VM
+ * has a disk and a NIC but no operating system, so that it takes no CPU time from the nodes.
  */
 final class RestartTestbed implements AutoCloseable {
     static final String VM_NAME = "bench";
@@ -49,7 +49,13 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     static LabOptions options() {
-        return LabOptions.of(LAB_NAME, 2, 1).withSettings(SETTINGS).boundToThisProcess();
+        return options(2, 1);
+    }
+
+    static LabOptions options(int servers, int witnesses) {
+        return LabOptions.of(LAB_NAME, servers, witnesses)
+                .withSettings(SETTINGS)
+                .boundToThisProcess();
     }
 
     static RestartTestbed start(LabOptions options, LabOptions.ProgressListener progress) {

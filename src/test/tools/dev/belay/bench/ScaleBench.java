@@ -2,9 +2,15 @@ package dev.belay.bench;
 
 import dev.belay.bench.scale.ScaleMeasurement;
 import dev.belay.lab.TimedProgress;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -14,7 +20,7 @@ import picocli.CommandLine.Spec;
 
 /**
  * The command {@code belay bench scale}, which measures how resource usage and response times grow
- * with the number of VMs.
+ * with the number of VMs or servers.
  */
 @Command(
         name = "scale",
@@ -23,7 +29,8 @@ import picocli.CommandLine.Spec;
             "Measure how Belay scales with the number of VMs, on two local servers and a witness.",
             "Only the hypervisor is simulated, so no guests boot. Up to 200 VMs are running and the rest",
             "are stopped. The target is at most linear growth.",
-            "Takes about ten minutes. Run it on an idle machine. Does not require root."
+            "Takes about ten minutes. Run it on an idle machine. Does not require root.",
+            "With --servers, measures clusters of real nodes instead. That requires root, and takes about a minute per server."
         })
 final class ScaleBench implements Callable<Integer> {
     private static final int MAX_VMS = 5000;
@@ -43,6 +50,32 @@ final class ScaleBench implements Callable<Integer> {
             description = "Duration of the idle measurement (default: ${DEFAULT-VALUE}).")
     private int idleSeconds;
 
+    @Option(
+            names = "--servers",
+            paramLabel = "N",
+            split = ",",
+            description =
+                    "Cluster sizes from 3 to 20, such as 3,6,10,20. Reports time to form, idle cost and failover time.")
+    private List<Integer> serverCounts = List.of();
+
+    @Option(
+            names = "--runs",
+            paramLabel = "N",
+            defaultValue = "3",
+            description = "With --servers: failovers per cluster (default: ${DEFAULT-VALUE}).")
+    private int runs;
+
+    @Option(
+            names = "--baseline",
+            description = "With --servers: first measure three servers of the last release.")
+    private boolean hasBaseline;
+
+    @Option(
+            names = "--endurance",
+            description =
+                    "With --servers: the largest cluster, of at least 7, also rests for ten minutes, loses three servers, and then loses all power.")
+    private boolean hasEndurance;
+
     @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
@@ -56,23 +89,77 @@ final class ScaleBench implements Callable<Integer> {
                     spec.commandLine(),
                     "--seconds must be at least 1, and --vms between 1 and " + MAX_VMS);
         }
+        checkServerOptions();
         var progress = new TimedProgress(System.err);
         var metrics =
-                ScaleMetrics.of(
-                        vmCounts.stream()
-                                .sorted()
-                                .distinct()
-                                .map(vmCount ->
-                                        ScaleMeasurement.measure(
-                                                new ScaleMeasurement.Plan(
-                                                        vmCount,
-                                                        Duration.ofSeconds(idleSeconds),
-                                                        Map.of(),
-                                                        progress::report)))
-                                .toList());
+                !serverCounts.isEmpty()
+                        ? measureClusterSizes(progress)
+                        : ScaleMetrics.of(
+                                vmCounts.stream()
+                                        .sorted()
+                                        .distinct()
+                                        .map(vmCount ->
+                                                ScaleMeasurement.measure(
+                                                        new ScaleMeasurement.Plan(
+                                                                vmCount,
+                                                                Duration.ofSeconds(idleSeconds),
+                                                                Map.of(),
+                                                                progress::report)))
+                                        .toList());
         var out = spec.commandLine().getOut();
         out.println(json ? MetricFormatter.json(metrics) : MetricFormatter.table(metrics));
         out.flush();
         return 0;
+    }
+
+    private void checkServerOptions() {
+        var given = spec.commandLine().getParseResult();
+        if (serverCounts.isEmpty()
+                ? hasBaseline || hasEndurance || given.hasMatchedOption("--runs")
+                : given.hasMatchedOption("--vms")) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--runs, --baseline and --endurance need --servers, which excludes --vms");
+        }
+        if (runs < 1 || serverCounts.stream().anyMatch(count -> count < 3 || count > 20)) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--runs must be at least 1, and --servers between 3 and 20");
+        }
+        if (hasEndurance && Collections.max(serverCounts) < 7) {
+            throw new ParameterException(
+                    spec.commandLine(), "--endurance needs a cluster of at least 7 servers");
+        }
+    }
+
+    private List<Metric> measureClusterSizes(TimedProgress progress) {
+        var idleTime = Duration.ofSeconds(idleSeconds);
+        var plans = new ArrayList<ClusterSizeBenchmark.Plan>();
+        if (hasBaseline) {
+            plans.add(
+                    new ClusterSizeBenchmark.Plan(
+                            "3 servers, last release",
+                            Path.of(Objects.requireNonNull(System.getenv("BELAY_RELEASE"))),
+                            3,
+                            idleTime,
+                            runs,
+                            Optional.empty()));
+        }
+        for (int count : new TreeSet<>(serverCounts)) {
+            var endurance =
+                    Optional.of(Duration.ofMinutes(10))
+                            .filter(_ -> hasEndurance && count == Collections.max(serverCounts));
+            plans.add(
+                    new ClusterSizeBenchmark.Plan(
+                            count + " servers",
+                            ClusterSizeBenchmark.ownCheckout(),
+                            count,
+                            idleTime,
+                            runs,
+                            endurance));
+        }
+        return plans.stream()
+                .flatMap(plan -> new ClusterSizeBenchmark(plan, progress).measure().stream())
+                .toList();
     }
 }

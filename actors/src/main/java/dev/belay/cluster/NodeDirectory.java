@@ -70,7 +70,13 @@ public final class NodeDirectory {
     }
 
     public Optional<Node> nodeAt(String host) {
-        return nodes.stream().filter(node -> node.address().equals(host)).findFirst();
+        // A loop, because this runs for every member at every beacon tick.
+        for (var node : nodes) {
+            if (node.address().equals(host)) {
+                return Optional.of(node);
+            }
+        }
+        return Optional.empty();
     }
 
     public List<Node> servers() {

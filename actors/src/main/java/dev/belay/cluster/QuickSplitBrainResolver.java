@@ -24,8 +24,8 @@ import scala.concurrent.duration.FiniteDuration;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Runs Pekko's keep-majority strategy (safety rule 17) every 100 ms. The stock provider's fixed
- * one-second tick would more than double the time needed to down a failed node.
+ * Runs Pekko's keep-majority strategy (safety rule 17) whenever {@code GossipPacer} asks for it,
+ * which is every 100 ms while a member is unreachable.
  *
  * <p>There are three exceptions to the strategy. A node is not downed if it is reachable from the
  * majority side ({@link PartitionView}). A minority side that hosts VMs waits instead of downing
@@ -74,6 +74,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
     }
 
     static final class Resolver extends SplitBrainResolverBase {
+        private static final FiniteDuration MAX_GOSSIP_DELAY =
+                FiniteDuration.create(2, TimeUnit.MINUTES);
+
         private final Cluster cluster = Cluster.get(context().system());
         private final Optional<PartitionWorkload> partitionWorkload =
                 context().system().settings().setup().get(PartitionWorkload.class);
@@ -87,11 +90,6 @@ public final class QuickSplitBrainResolver extends DowningProvider {
 
         Resolver(FiniteDuration stableAfter, DowningStrategy strategy) {
             super(stableAfter, strategy);
-        }
-
-        @Override
-        public FiniteDuration tickInterval() {
-            return FiniteDuration.create(100, TimeUnit.MILLISECONDS);
         }
 
         @Override
@@ -143,7 +141,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             }
             wasWaitingInMinority = mustWait;
             var downedNodes =
-                    mustWait || shouldPostponeForReconnect(decision)
+                    mustWait || shouldPostponeForReconnect(decision) || shouldAwaitGossip(decision)
                             ? noNodes()
                             : downUnlessReachable(decision);
             downedSelfAfterQuarantine =
@@ -168,6 +166,13 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             }
             wasPostponing = mustPostpone;
             return mustPostpone;
+        }
+
+        /** Slow nodes gossip slowly, so a brief stall can look like a lasting partition. */
+        private boolean shouldAwaitGossip(DowningStrategy.Decision decision) {
+            return decision != DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$
+                    && stableDeadline().$plus(MAX_GOSSIP_DELAY).hasTimeLeft()
+                    && reconnectingServers.isOutdated(strategy().reachability());
         }
 
         private boolean isReconnecting(Address node) {

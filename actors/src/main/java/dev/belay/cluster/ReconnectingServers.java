@@ -5,7 +5,12 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiPredicate;
 import org.apache.pekko.actor.setup.Setup;
+import org.apache.pekko.cluster.Reachability;
+import org.apache.pekko.cluster.UniqueAddress;
+import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * Tracks servers that were unreachable and have just responded to a liveness probe again. Such a
@@ -39,6 +44,30 @@ public final class ReconnectingServers extends Setup {
     }
 
     private final Map<String, ProbeState> byAddress = new HashMap<>();
+    private volatile Set<String> heardByBeacons = Set.of();
+    private volatile BiPredicate<UniqueAddress, UniqueAddress> reachesAgain = (_, _) -> false;
+
+    /** Sets the test for whether an observer is known to reach a member at this moment. */
+    public void setCurrentReachability(BiPredicate<UniqueAddress, UniqueAddress> test) {
+        reachesAgain = test;
+    }
+
+    /** Returns whether the gossip still carries a report that its author has withdrawn. */
+    boolean isOutdated(Reachability gossip) {
+        return CollectionConverters.asJava(gossip.observersGroupedByUnreachable())
+                .entrySet()
+                .stream()
+                .anyMatch(entry ->
+                        CollectionConverters.asJava(entry.getValue()).stream()
+                                .anyMatch(observer -> reachesAgain.test(observer, entry.getKey())));
+    }
+
+    /**
+     * Sets the addresses of the nodes that are in the same situation according to their beacons.
+     */
+    public void setHeardByBeacons(Set<String> addresses) {
+        heardByBeacons = addresses;
+    }
 
     /**
      * Records the result of one probe.
@@ -74,10 +103,11 @@ public final class ReconnectingServers extends Setup {
     }
 
     synchronized boolean isInGracePeriod(String address, Duration now) {
-        return Optional.ofNullable(byAddress.get(address))
-                .flatMap(ProbeState::reconnectedAt)
-                .filter(reconnectedAt ->
-                        now.minus(reconnectedAt).compareTo(HEARTBEAT_GRACE_PERIOD) <= 0)
-                .isPresent();
+        return heardByBeacons.contains(address)
+                || Optional.ofNullable(byAddress.get(address))
+                        .flatMap(ProbeState::reconnectedAt)
+                        .filter(reconnectedAt ->
+                                now.minus(reconnectedAt).compareTo(HEARTBEAT_GRACE_PERIOD) <= 0)
+                        .isPresent();
     }
 }

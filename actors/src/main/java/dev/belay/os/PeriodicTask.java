@@ -64,7 +64,7 @@ public final class PeriodicTask implements AutoCloseable {
             Thread.sleep(initialDelay);
             while (true) {
                 runOnceAndLogFailure();
-                Thread.sleep(interval.get());
+                Thread.sleep(TimerAlignment.nextDelay(interval.get()));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

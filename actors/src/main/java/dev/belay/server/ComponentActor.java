@@ -15,6 +15,7 @@ import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Polls a {@link Sensor} that monitors server components, such as disks or uplinks. The actor
@@ -26,15 +27,23 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
 
     private record Poll() implements Message {}
 
+    private record Changed() implements Message {}
+
     private record PollSucceeded(List<Component> components) implements Message {}
 
     private record PollFailed(Throwable cause) implements Message {}
 
+    private static final Duration RESTING_INTERVAL = Duration.ofSeconds(5);
+
+    private final TimerScheduler<Message> timers;
+    private final boolean reportsChanges;
     private final Sensor sensor;
     private final Consumer<List<Component>> listener;
     private final ExecutorService executor;
     private ComponentStateMachine stateMachine;
     private boolean hasReported;
+    private boolean isResting;
+    private boolean hasUnreadChange;
     private boolean pollInProgress;
     private boolean lastPollFailed;
 
@@ -47,18 +56,22 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
                 Behaviors.withTimers(timers -> {
                     timers.startTimerWithFixedDelay(new Poll(), sensor.pollInterval());
                     context.getSelf().tell(new Poll());
-                    return new ComponentActor(context, sensor, maxRecoveryTime, listener);
+                    return new ComponentActor(context, timers, sensor, maxRecoveryTime, listener);
                 }));
     }
 
     private ComponentActor(
             ActorContext<Message> context,
+            TimerScheduler<Message> timers,
             Sensor sensor,
             Duration maxRecoveryTime,
             Consumer<List<Component>> listener) {
         super(context);
         context.setLoggerName(ComponentActor.class);
         this.sensor = sensor;
+        this.timers = timers;
+        var self = context.getSelf();
+        this.reportsChanges = sensor.notifyOnChange(() -> self.tell(new Changed()));
         this.stateMachine =
                 ComponentStateMachine.withMaxRecoveryPolls(
                                 maxRecoveryTime.dividedBy(sensor.pollInterval()))
@@ -73,10 +86,26 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Poll.class, _ -> poll())
+                .onMessage(Changed.class, _ -> onChanged())
                 .onMessage(PollSucceeded.class, result -> onPollSucceeded(result.components()))
                 .onMessage(PollFailed.class, failure -> onPollFailed(failure.cause()))
                 .onSignal(PostStop.class, _ -> onStop())
                 .build();
+    }
+
+    private Behavior<Message> onChanged() {
+        hasUnreadChange = true;
+        adjustInterval();
+        return this;
+    }
+
+    private void adjustInterval() {
+        boolean canRest = reportsChanges && !hasUnreadChange && stateMachine.isSettled();
+        if (canRest != isResting) {
+            isResting = canRest;
+            var interval = canRest ? RESTING_INTERVAL : sensor.pollInterval();
+            timers.startTimerWithFixedDelay(new Poll(), interval.dividedBy(2), interval);
+        }
     }
 
     private Behavior<Message> poll() {
@@ -84,6 +113,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
             return onPollOverdue();
         }
         pollInProgress = true;
+        hasUnreadChange = false;
         getContext()
                 .pipeToSelf(
                         CompletableFuture.supplyAsync(sensor::poll, executor),
@@ -133,6 +163,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     private Behavior<Message> transitionTo(ComponentStateMachine next) {
         var previousComponents = stateMachine.reportedComponents();
         stateMachine = next;
+        adjustInterval();
         if (!hasReported || !previousComponents.equals(stateMachine.reportedComponents())) {
             hasReported = true;
             listener.accept(stateMachine.reportedComponents());

@@ -12,6 +12,14 @@ public interface Sensor {
     Duration pollInterval();
 
     /**
+     * Registers a listener for changes, and returns whether the sensor has them to report. If so,
+     * it is rarely polled while all is well.
+     */
+    default boolean notifyOnChange(Runnable listener) {
+        return false;
+    }
+
+    /**
      * Returns the components that are known to exist, so that they can be reported even if the
      * first poll hangs.
      */

@@ -166,6 +166,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     private final ActorRef<Query> queryHandler;
 
+    private final JoinThrottle joinThrottle = new JoinThrottle();
     private boolean reattaching = true;
 
     /**
@@ -327,16 +328,14 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
             case IncarnationCommand.SetLeaseRenewal(var incarnation) ->
                     dependencies.leaseRenewer().setIncarnation(incarnation);
             case IncarnationCommand.Join(var heldIncarnation, var cleanedUp) ->
-                    dependencies
-                            .sendJoin()
-                            .accept(
-                                    new ServerInput.Join(
-                                            dependencies.bootId(),
-                                            dependencies.memoryMiB(),
-                                            heldIncarnation,
-                                            cleanedUp,
-                                            dependencies.leaseTerms(),
-                                            dependencies.hypervisor().inspector().qemuInfo()));
+                    sendJoin(
+                            new ServerInput.Join(
+                                    dependencies.bootId(),
+                                    dependencies.memoryMiB(),
+                                    heldIncarnation,
+                                    cleanedUp,
+                                    dependencies.leaseTerms(),
+                                    dependencies.hypervisor().inspector().qemuInfo()));
             case IncarnationCommand.Reattach() -> {
                 if (!reattaching) {
                     pipeReattachResult(dependencies.hypervisor().replicas().reattach());
@@ -346,6 +345,15 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
             case IncarnationCommand.ShutDownGuests() -> shutDownGuests();
             case IncarnationCommand.SignOff(var incarnation) ->
                     dependencies.sendSignOff().accept(incarnation);
+        }
+    }
+
+    private void sendJoin(ServerInput.Join join) {
+        boolean isLeaseRenewed =
+                dependencies.leaseRenewer().remainingMillis()
+                        > dependencies.leaseTerms().duration().toMillis() / 2;
+        if (joinThrottle.shouldSend(join, isLeaseRenewed)) {
+            dependencies.sendJoin().accept(join);
         }
     }
 
@@ -378,6 +386,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      */
     private void onAdmitted(ServerState.Server admission) {
         if (admission.isReusableBy(dependencies.bootId(), dependencies.leaseTerms())) {
+            joinThrottle.onAdmitted();
             applyIncarnationInput(new IncarnationInput.Admitted(admission.incarnation()));
         } else {
             getContext()

@@ -130,7 +130,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         context.setLoggerName(UplinkFailoverActor.class);
         this.dependencies = dependencies;
         var self = context.getSelf();
-        dependencies.uplinks().setChangeListener(() -> self.tell(new Poll(false)));
+        dependencies.uplinks().addChangeListener(() -> self.tell(new Poll(false)));
         loadFailovers();
         timers.startTimerWithFixedDelay(new Poll(true), dependencies.pollInterval());
     }

@@ -21,7 +21,7 @@ public interface Uplinks {
     /**
      * Sets the single listener that is called, on any thread, whenever an uplink may have changed.
      */
-    void setChangeListener(Runnable listener);
+    void addChangeListener(Runnable listener);
 
     /**
      * Returns the failovers that an earlier node process left in place. This server may be the

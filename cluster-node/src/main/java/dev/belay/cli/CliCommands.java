@@ -17,6 +17,7 @@ import dev.belay.cli.status.StatusCommands;
 import dev.belay.cli.status.TasksCommand;
 import dev.belay.cli.update.UpdateCommand;
 import dev.belay.cli.vm.VmCommand;
+import dev.belay.cli.vm.VmSubcommands;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,8 +32,16 @@ import picocli.CommandLine;
 public final class CliCommands {
     private CliCommands() {}
 
-    public static List<Object> all() {
-        return all(name -> Optional.ofNullable(System.getenv(name)));
+    /** Returns the commands before {@link #forArguments} has completed them. */
+    public static List<Object> candidates() {
+        return candidates(name -> Optional.ofNullable(System.getenv(name)));
+    }
+
+    /** Completes a command with the subcommands that the arguments need. */
+    public static Object forArguments(Object command, String... args) {
+        return command instanceof VmCommand vm
+                ? VmSubcommands.parser(vm, args.length > 1 ? args[1] : "")
+                : command;
     }
 
     /**
@@ -43,6 +52,10 @@ public final class CliCommands {
     }
 
     public static List<Object> all(Environment environment) {
+        return candidates(environment).stream().map(command -> forArguments(command)).toList();
+    }
+
+    private static List<Object> candidates(Environment environment) {
         return List.of(
                 new StatusCommands.StatusCommand(environment),
                 new StatusCommands.WhatIfCommand(environment),

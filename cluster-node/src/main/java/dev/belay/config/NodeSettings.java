@@ -37,6 +37,7 @@ import java.util.stream.Stream;
  */
 public final class NodeSettings {
     private static final int MIB = 1024 * 1024;
+    private static final String SHARD_RETRY_KEY = "pekko.cluster.sharding.retry-interval";
 
     private final ConfigFile file;
     private final Config config;
@@ -339,10 +340,17 @@ public final class NodeSettings {
         }
         return ConfigFactory.parseMap(
                         Map.of(
-                                "pekko.remote.artery.canonical.hostname", self().address(),
-                                "pekko.remote.artery.canonical.port", self().port(),
-                                "pekko.cluster.app-version", BuildVersion.current().toAppVersion(),
-                                "pekko.cluster.roles", roles))
+                                "pekko.remote.artery.canonical.hostname",
+                                self().address(),
+                                "pekko.remote.artery.canonical.port",
+                                self().port(),
+                                "pekko.cluster.app-version",
+                                BuildVersion.current().toAppVersion(),
+                                SHARD_RETRY_KEY,
+                                config.getDuration(SHARD_RETRY_KEY)
+                                        .multipliedBy(self().voter() ? 1 : 5),
+                                "pekko.cluster.roles",
+                                roles))
                 .withFallback(
                         config.withValue(
                                 "pekko.cluster.seed-nodes",

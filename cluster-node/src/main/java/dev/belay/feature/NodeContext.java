@@ -4,6 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.beacon.Beacons;
 import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.NodeSettings;
@@ -36,6 +37,7 @@ public record NodeContext(
         NodeVersions versions,
         BooleanSupplier isStartupReplayDone,
         LivenessPort livenessPort,
+        Beacons beacons,
         Optional<ServerInspector> inspector,
         StatusSources statusSources,
         TaskRegistry tasks) {

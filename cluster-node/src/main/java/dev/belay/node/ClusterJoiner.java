@@ -4,7 +4,11 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.belay.cluster.ClusterFormation;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.liveness.MemberFinder;
+import dev.belay.decision.server.ServerLiveness;
+import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -19,7 +23,6 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Join;
-import org.apache.pekko.cluster.typed.JoinSeedNodes;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +35,7 @@ import org.slf4j.LoggerFactory;
 final class ClusterJoiner {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterJoiner.class);
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(300);
+    private static final Duration MAX_RETRY_INTERVAL = Duration.ofSeconds(4);
     private static final Duration FOUNDING_TIMEOUT = Duration.ofSeconds(1);
 
     /**
@@ -42,8 +46,10 @@ final class ClusterJoiner {
     private static final int JOIN_TIMEOUT_FACTOR = 3;
 
     private final ActorSystem<?> system;
+    private final Cluster cluster;
     private final NodeDirectory nodeDirectory;
     private final ClusterFormation formation;
+    private final MemberFinder finder;
     private final Duration discoveryTimeout;
     private final BooleanSupplier hasQuorum;
     private final Runnable restartProcess;
@@ -54,9 +60,13 @@ final class ClusterJoiner {
 
     private String lastWaitReason = "";
 
+    /** The generation of the member that this node last asked for admission, if known. */
+    private volatile long targetGeneration;
+
     /**
      * Creates the joiner.
      *
+     * @param hasQuorum whether there is a quorum, and enough CPU time to expect timely gossip
      * @param restartProcess exits this process immediately, so that the process supervisor restarts
      *     it
      */
@@ -64,12 +74,15 @@ final class ClusterJoiner {
             ActorSystem<?> system,
             NodeDirectory nodeDirectory,
             ClusterFormation formation,
+            MemberFinder finder,
             Duration discoveryTimeout,
             BooleanSupplier hasQuorum,
             Runnable restartProcess) {
         this.system = system;
+        this.cluster = Cluster.get(system);
         this.nodeDirectory = nodeDirectory;
         this.formation = formation;
+        this.finder = finder;
         this.discoveryTimeout = discoveryTimeout;
         this.hasQuorum = hasQuorum;
         this.restartProcess = restartProcess;
@@ -80,12 +93,17 @@ final class ClusterJoiner {
     }
 
     boolean isMember() {
-        var status = Cluster.get(system).selfMember().status();
+        var status = cluster.selfMember().status();
         return status == MemberStatus.up() || status == MemberStatus.weaklyUp();
     }
 
+    /** Returns the generation that this node is a member of, or 0. Never blocks. */
+    long joinedGeneration() {
+        return isMember() ? Math.max(generation, targetGeneration) : 0;
+    }
+
     private boolean isJoining() {
-        return Cluster.get(system).selfMember().status() == MemberStatus.joining();
+        return cluster.selfMember().status() == MemberStatus.joining();
     }
 
     private void join() {
@@ -94,32 +112,10 @@ final class ClusterJoiner {
                     new BootRegistration(
                             formation.newestGeneration(),
                             discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
+            awaitVoters();
             recordBoot();
-            // Leave this node out of the seed nodes, so that Pekko cannot form a cluster without
-            // the journal's permission.
-            Cluster.get(system).manager().tell(new JoinSeedNodes(seedNodes()));
-            var discoveryDeadline = TimeMark.after(discoveryTimeout);
-            var detector = new ExclusionDetector();
-            while (!isMember()) {
-                // This node can be stuck in Joining if a member accepted the join and then failed.
-                if (isJoining() && restartIfExcluded(detector)) {
-                    return;
-                }
-                if (!isJoining()
-                        && generation < 0
-                        && registration.shouldRegisterAgain(
-                                formation.newestGeneration(),
-                                Duration.ofNanos(System.nanoTime()))) {
-                    LOG.info(
-                            "no member of cluster generation {} is responding; registering again",
-                            formation.newestGeneration());
-                    bootRecordId = UUID.randomUUID();
-                    recordBoot();
-                }
-                // Until the discovery timeout expires, a cluster may be formed only if all voters
-                // have restarted. Their restarts prove that no cluster exists.
-                requestFounding(!discoveryDeadline.hasPassed());
-                awaitMembership(RETRY_INTERVAL);
+            if (!becomeMember(registration)) {
+                return;
             }
             retryUntilSuccessful(() ->
                     formation
@@ -132,6 +128,74 @@ final class ClusterJoiner {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** Lets the voters form the cluster before the other nodes add to their load. */
+    private void awaitVoters() {
+        long voterCount = nodeDirectory.nodes().stream().filter(NodeDirectory.Node::voter).count();
+        Await.until(
+                ServerLiveness.REJOIN_TIMEOUT,
+                RETRY_INTERVAL.toMillis(),
+                () -> 2 * startingVoterCount() < voterCount || nodeDirectory.selfNode().voter());
+    }
+
+    /** Returns false if the process is restarting instead. */
+    private boolean becomeMember(BootRegistration registration) throws InterruptedException {
+        var startedAt = TimeMark.now();
+        var detector = new ExclusionDetector();
+        var targets = new JoinTargets();
+        while (!isMember()) {
+            // This node can be stuck in Joining if a member accepted the join and then failed.
+            if (isJoining() && restartIfExcluded(detector)) {
+                return false;
+            }
+            if (!isJoining() && generation < 0) {
+                joinOrFound(registration, targets, startedAt);
+            }
+            awaitMembership(retryDelay());
+        }
+        return true;
+    }
+
+    private void joinOrFound(BootRegistration registration, JoinTargets targets, TimeMark startedAt)
+            throws InterruptedException {
+        boolean isDiscoveryOver = startedAt.isOlderThan(discoveryTimeout);
+        var peers = finder.peers();
+        var target = targets.next(peers, formation.newestGeneration(), isDiscoveryOver);
+        // A founder that responds is only slow. Replacing its cluster would make it restart.
+        boolean awaitsMember =
+                peers.stream()
+                                .anyMatch(peer ->
+                                        peer.generation()
+                                                >= Math.max(1, formation.newestGeneration()))
+                        && !startedAt.isOlderThan(ServerLiveness.REJOIN_TIMEOUT);
+        if (!awaitsMember
+                && registration.shouldRegisterAgain(
+                        formation.newestGeneration(), Duration.ofNanos(System.nanoTime()))) {
+            LOG.info(
+                    "no member of cluster generation {} is responding; registering again",
+                    formation.newestGeneration());
+            bootRecordId = UUID.randomUUID();
+            recordBoot();
+        }
+        // Until the discovery timeout expires, a cluster may be formed only if all voters have
+        // restarted. Their restarts prove that no cluster exists.
+        if (nodeDirectory.selfNode().voter() || (isDiscoveryOver && !awaitsMember)) {
+            requestFounding(!isDiscoveryOver);
+        }
+        if (target.isPresent() && generation < 0 && !isJoining() && !isMember()) {
+            targetGeneration = target.get().generation();
+            cluster.manager().tell(new Join(address(target.get().node())));
+        }
+    }
+
+    /** Grows with the time that this process has needed so far. */
+    private static Duration retryDelay() {
+        return Duration.ofMillis(
+                Math.clamp(
+                        ManagementFactory.getRuntimeMXBean().getUptime() / 20,
+                        RETRY_INTERVAL.toMillis(),
+                        MAX_RETRY_INTERVAL.toMillis()));
     }
 
     private void recordBoot() throws InterruptedException {
@@ -161,7 +225,7 @@ final class ClusterJoiner {
                 case ClusterFormation.FoundingResult.Granted(var newGeneration) -> {
                     LOG.info("no running cluster found; forming generation {}", newGeneration);
                     generation = newGeneration;
-                    Cluster.get(system).manager().tell(new Join(address(nodeDirectory.selfNode())));
+                    cluster.manager().tell(new Join(address(nodeDirectory.selfNode())));
                     awaitMembership(FOUNDING_TIMEOUT);
                 }
                 case ClusterFormation.FoundingResult.Refused(var reason) ->
@@ -198,7 +262,8 @@ final class ClusterJoiner {
         while (formation.newestGeneration() == 0) {
             Thread.sleep(RETRY_INTERVAL);
         }
-        generation = Math.max(generation, formation.newestGeneration());
+        // The local copy of the journal may lag behind the member that admitted this node.
+        generation = Math.max(Math.max(generation, targetGeneration), formation.newestGeneration());
     }
 
     /**
@@ -227,6 +292,7 @@ final class ClusterJoiner {
         boolean isExcluded =
                 detector.updateAndCheckExcluded(
                         votingMembers(),
+                        this::startingVoterCount,
                         nodeDirectory.nodes().stream().filter(NodeDirectory.Node::voter).count(),
                         hasQuorum.getAsBoolean(),
                         Duration.ofNanos(System.nanoTime()));
@@ -244,7 +310,7 @@ final class ClusterJoiner {
      * nodes.
      */
     private List<ExclusionDetector.VotingMember> votingMembers() {
-        var cluster = Cluster.get(system);
+
         var state = cluster.state();
         var self = cluster.selfMember().uniqueAddress();
         var reachability = org.apache.pekko.cluster.Cluster.get(system).readView().reachability();
@@ -277,16 +343,16 @@ final class ClusterJoiner {
             } catch (Exception e) {
                 LOG.debug("cluster log is not accepting writes yet", e);
                 logWaitReasonIfChanged(quorumWaitMessage());
-                Thread.sleep(RETRY_INTERVAL);
+                Thread.sleep(retryDelay());
             }
         }
     }
 
-    private List<Address> seedNodes() {
-        return nodeDirectory.nodes().stream()
-                .filter(node -> !node.name().equals(nodeDirectory.self()))
-                .map(this::address)
-                .toList();
+    /** Counts the voters that are running but have not joined any cluster yet. */
+    private long startingVoterCount() {
+        return finder.peers().stream()
+                .filter(peer -> peer.node().voter() && peer.state() == MemberFinder.State.STARTING)
+                .count();
     }
 
     private Address address(NodeDirectory.Node node) {

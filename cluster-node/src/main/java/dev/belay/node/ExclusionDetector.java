@@ -1,7 +1,9 @@
 package dev.belay.node;
 
+import dev.belay.decision.server.ServerLiveness;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,11 +36,16 @@ final class ExclusionDetector {
      * Records an observation, and returns whether this node has been in a minority for too long.
      *
      * @param members the voters that this node regards as members, including itself if it votes
+     * @param startingVoters counts the voters that have not joined any cluster yet
      * @param hasQuorum whether this node is in contact with a Raft quorum
      * @param now the current time on a monotonic clock
      */
     boolean updateAndCheckExcluded(
-            Collection<VotingMember> members, long voterCount, boolean hasQuorum, Duration now) {
+            Collection<VotingMember> members,
+            LongSupplier startingVoters,
+            long voterCount,
+            boolean hasQuorum,
+            Duration now) {
         if (2 * countVotersInCluster(members) > voterCount || !hasQuorum) {
             inMinoritySince = null;
             return false;
@@ -46,7 +53,12 @@ final class ExclusionDetector {
         if (inMinoritySince == null) {
             inMinoritySince = now;
         }
-        return now.minus(inMinoritySince).compareTo(JOIN_TIMEOUT) > 0;
+        // Voters that are still starting cannot have formed another cluster.
+        boolean mayBeSlow =
+                2 * (countVotersInCluster(members) + startingVoters.getAsLong()) > voterCount;
+        return now.minus(inMinoritySince)
+                        .compareTo(mayBeSlow ? ServerLiveness.REJOIN_TIMEOUT : JOIN_TIMEOUT)
+                > 0;
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.belay.node;
 
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.beacon.Beacons;
 import dev.belay.cluster.liveness.LinkMeter;
 import dev.belay.cluster.liveness.PeerQemuBuildsPoller;
 import dev.belay.config.NodeSettings;
@@ -33,10 +34,10 @@ public record Machine(
      * Creates the production implementation, which uses QEMU and the Linux kernel. The "detour"
      * settings configure uplink failover.
      */
-    static Machine create(NodeSettings settings) {
+    static Machine create(NodeSettings settings, Beacons beacons) {
         var peerBuildsPoller =
                 new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
-        peerBuildsPoller.createTask().start();
+        peerBuildsPoller.createTask(beacons).start();
         var qemu =
                 new QemuHypervisor(
                         withNumericAddress(settings.qemu()),

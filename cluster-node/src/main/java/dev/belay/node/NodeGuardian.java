@@ -7,6 +7,7 @@ import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
 import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.beacon.Beacons;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.cluster.version.NodeVersions;
@@ -95,6 +96,7 @@ final class NodeGuardian {
     static Behavior<Message> create(
             NodeSettings settings,
             ClusterModel model,
+            Beacons beacons,
             FenceAgent fenceAgent,
             DisarmCountdown disarmCountdown,
             Optional<ServerServices> serverServices,
@@ -107,6 +109,7 @@ final class NodeGuardian {
                                     settings.livenessTimeouts(),
                                     settings.simultaneousFailureWindow(),
                                     settings.livenessPorts(),
+                                    beacons,
                                     model),
                             "membership");
             var wiring =

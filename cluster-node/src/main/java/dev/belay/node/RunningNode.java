@@ -9,11 +9,14 @@ import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.PartitionWorkload;
 import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.ReconnectingServers;
+import dev.belay.cluster.beacon.Beacons;
+import dev.belay.cluster.beacon.MemberMonitor;
 import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ApiExposureTracker;
 import dev.belay.cluster.liveness.FallbackLeaseAuthority;
 import dev.belay.cluster.liveness.LivenessPort;
+import dev.belay.cluster.liveness.MemberFinder;
 import dev.belay.cluster.liveness.PeerClockMonitor;
 import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
@@ -64,11 +67,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
@@ -123,7 +127,7 @@ public final class RunningNode {
      *     only on a server, before the journal starts
      */
     public static RunningNode start(
-            NodeSettings settings, Function<NodeSettings, Machine> machineFactory) {
+            NodeSettings settings, BiFunction<NodeSettings, Beacons, Machine> machineFactory) {
         LOG.info("node {} starting, boot {}", settings.self().name(), settings.bootId());
         settings.fenceAgents()
                 .unknownServers()
@@ -141,11 +145,14 @@ public final class RunningNode {
         var leaseAuthority =
                 new FallbackLeaseAuthority(
                         settings.nodeDirectory(), settings.livenessPorts().node());
+        var beacons = new Beacons(settings.nodeDirectory(), settings.livenessPorts().node());
         var serverServices =
                 settings.self().role() == Role.SERVER
                         ? Optional.of(
                                 startServerServices(
-                                        settings, leaseAuthority, machineFactory.apply(settings)))
+                                        settings,
+                                        leaseAuthority,
+                                        machineFactory.apply(settings, beacons)))
                         : Optional.<ServerServices>empty();
         var disarmCountdown = new DisarmCountdown();
         var livenessPort =
@@ -157,6 +164,9 @@ public final class RunningNode {
                 livenessPort.setQemuBuilds(services.hypervisor().inspector().qemuBuilds()));
         serverServices.ifPresent(services ->
                 RunningReplicaCheck.answerOn(livenessPort, () -> runningReplicaIds(services)));
+        var summary =
+                LocalSummary.publish(
+                        beacons, livenessPort, serverServices.map(ServerServices::leaseRenewer));
         var endpoint = settings.httpEndpoint();
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
@@ -168,7 +178,11 @@ public final class RunningNode {
         // Install this handler after the journal has started. Otherwise Ratis would replace it with
         // a handler that ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
+        journal.setQuorumProgress(beacons::logProgress);
+        journal.setLivenessHint(beacons::isAlive);
         leaseAuthority.setLocalAuthority(journal);
+        leaseAuthority.setStarvationHint(beacons::isQuorumStarved);
+        journal.setStarvationHint(beacons::isQuorumStarved);
         livenessPort.setLeaseAuthority(journal);
         livenessPort.setApiOpenToAll(endpoint.isExposedWithoutToken());
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
@@ -179,6 +193,8 @@ public final class RunningNode {
                         serverServices,
                         disarmCountdown,
                         livenessPort,
+                        beacons,
+                        summary,
                         tunnel,
                         links);
         ProcessExit.flushLogOnShutdownAfter(node.system.getWhenTerminated());
@@ -406,6 +422,8 @@ public final class RunningNode {
             Optional<ServerServices> serverServices,
             DisarmCountdown disarmCountdown,
             LivenessPort livenessPort,
+            Beacons beacons,
+            LocalSummary summary,
             Tunnel tunnel,
             LocalLinks links) {
         var actorsStarted = new CompletableFuture<NodeGuardian.Actors>();
@@ -421,13 +439,14 @@ public final class RunningNode {
         var peerClocks =
                 new PeerClockMonitor(
                         settings.nodeDirectory(), settings.livenessPorts().node(), disarmCountdown);
-        taskStarter.accept(peerClocks.createTask());
+        taskStarter.accept(peerClocks.createTask(beacons));
+        taskStarter.accept(livenessPort.revision().createTask());
         var apiExposure =
                 new ApiExposureTracker(
                         settings.nodeDirectory(),
                         settings.livenessPorts().node(),
                         settings.httpEndpoint().isExposedWithoutToken());
-        taskStarter.accept(apiExposure.createTask());
+        taskStarter.accept(apiExposure.createTask(beacons));
         var fenceAgents = settings.fenceAgents().agents();
         var fenceMetadata = new FenceAgentMetadata();
         var fenceAgentLock = new FenceAgentLock();
@@ -446,6 +465,7 @@ public final class RunningNode {
                         NodeGuardian.create(
                                 settings,
                                 model,
+                                beacons,
                                 fenceAgentProgram,
                                 disarmCountdown,
                                 serverServices,
@@ -470,9 +490,21 @@ public final class RunningNode {
                         system,
                         settings.nodeDirectory(),
                         journal,
+                        new MemberFinder(
+                                settings.nodeDirectory(), beacons, settings.livenessPorts().node()),
                         settings.duration("cluster.look-before-founding"),
-                        journal::hasQuorumContact,
+                        () ->
+                                journal.hasQuorumContact()
+                                        && !beacons.isQuorumStarved()
+                                        && !beacons.isStarved(settings.self().name()),
                         restart);
+        summary.include(
+                MemberMonitor.start(
+                        (ExtendedActorSystem) Adapter.toClassic(system),
+                        settings.nodeDirectory(),
+                        beacons),
+                joiner,
+                journal);
         joiner.start();
         var startup =
                 new StartupProgress(
@@ -519,6 +551,7 @@ public final class RunningNode {
                     List.copyOf(tasks).reversed().forEach(PeriodicTask::close);
                     fenceAgentMonitor.close();
                     retryingFeed.close();
+                    beacons.close();
                     startup.close();
                     model.close();
                     serverServices.ifPresent(services -> services.leaseRenewer().close());
@@ -561,6 +594,7 @@ public final class RunningNode {
                         actors.versions(),
                         startup::isCaughtUp,
                         livenessPort,
+                        beacons,
                         serverServices.map(services -> services.hypervisor().inspector()),
                         statusSources,
                         new TaskRegistry());

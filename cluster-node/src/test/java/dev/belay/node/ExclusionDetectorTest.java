@@ -24,7 +24,7 @@ class ExclusionDetectorTest {
 
     private boolean isExcluded(int memberCount, boolean hasQuorum, Duration now) {
         return detector.updateAndCheckExcluded(
-                Collections.nCopies(memberCount, HEALTHY_VOTER), 3, hasQuorum, now);
+                Collections.nCopies(memberCount, HEALTHY_VOTER), () -> 0, 3, hasQuorum, now);
     }
 
     @Test
@@ -47,8 +47,10 @@ class ExclusionDetectorTest {
     @Test
     void doesNotCountReachableVoterThatIgnoresGossip() {
         var members = List.of(HEALTHY_VOTER, new VotingMember(true, false));
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, Duration.ZERO))
+                .isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, AFTER_TIMEOUT))
+                .isTrue();
     }
 
     /**
@@ -62,8 +64,10 @@ class ExclusionDetectorTest {
                         HEALTHY_VOTER,
                         new VotingMember(true, false),
                         new VotingMember(false, false));
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, Duration.ZERO))
+                .isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, AFTER_TIMEOUT))
+                .isTrue();
     }
 
     @Test
@@ -73,16 +77,20 @@ class ExclusionDetectorTest {
                         HEALTHY_VOTER,
                         new VotingMember(true, false),
                         new VotingMember(false, true));
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, Duration.ZERO))
+                .isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, AFTER_TIMEOUT))
+                .isFalse();
     }
 
     /** A voter that is merely down is left to the split brain resolver. */
     @Test
     void countsUnreachableVoterWhenNoVoterIgnoresGossip() {
         var members = List.of(HEALTHY_VOTER, new VotingMember(false, false));
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, Duration.ZERO))
+                .isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, () -> 0, 3, true, AFTER_TIMEOUT))
+                .isFalse();
     }
 
     /**
@@ -94,5 +102,16 @@ class ExclusionDetectorTest {
         assertThat(isExcluded(1, true, Duration.ZERO)).isFalse();
         assertThat(isExcluded(1, false, AFTER_TIMEOUT.dividedBy(2))).isFalse();
         assertThat(isExcluded(1, true, AFTER_TIMEOUT)).as("timeout restarted").isFalse();
+    }
+
+    @Test
+    void founderWaitsLongerForVotersThatAreStillStarting() {
+        var alone = List.of(HEALTHY_VOTER);
+        assertThat(detector.updateAndCheckExcluded(alone, () -> 1, 3, true, Duration.ZERO))
+                .isFalse();
+        assertThat(detector.updateAndCheckExcluded(alone, () -> 1, 3, true, Duration.ofMinutes(2)))
+                .isFalse();
+        assertThat(detector.updateAndCheckExcluded(alone, () -> 1, 3, true, Duration.ofMinutes(3)))
+                .isTrue();
     }
 }

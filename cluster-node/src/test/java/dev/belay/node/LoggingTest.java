@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
-import ch.qos.logback.classic.spi.LoggingEvent;
-import ch.qos.logback.core.spi.FilterReply;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -43,16 +41,6 @@ class LoggingTest {
             unblocked.countDown();
             System.setOut(originalOut);
         }
-    }
-
-    @Test
-    void suppressesOnlySeedNodeWarnings() {
-        var seedNodeEvent = new LoggingEvent();
-        seedNodeEvent.setMessage("Cluster Node [a] - Couldn't join seed nodes after [2] attempts");
-        assertThat(new SeedNodeLogFilter().decide(seedNodeEvent)).isEqualTo(FilterReply.DENY);
-        var otherEvent = new LoggingEvent();
-        otherEvent.setMessage("Cluster Node [a] - Couldn't establish a connection");
-        assertThat(new SeedNodeLogFilter().decide(otherEvent)).isEqualTo(FilterReply.NEUTRAL);
     }
 
     /**

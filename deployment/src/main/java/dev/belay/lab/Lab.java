@@ -477,6 +477,21 @@ public final class Lab implements AutoCloseable {
         return faults().start(node);
     }
 
+    /** Boots all nodes that are off at the same time, as when power returns to a rack. */
+    public void powerOnAll() {
+        faults().powerOnAll();
+    }
+
+    /** Returns how often the node's process has started since the node was last powered on. */
+    public long processStartCount(String node) {
+        return nodeFiles(node).startCount();
+    }
+
+    /** Returns the PID of the node's process, without asking any node. */
+    public long nodeProcessId(String node) {
+        return nodeFiles(node).jvmPid().orElseThrow();
+    }
+
     // --- membership ---
 
     /** Returns whether nodes can join and leave. Otherwise the lab has a static node list. */

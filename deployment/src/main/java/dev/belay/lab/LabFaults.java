@@ -210,6 +210,15 @@ record LabFaults(LabHandle lab) {
         files.setClockOffset(offset);
     }
 
+    /** Powers on all nodes that are off at the same time. */
+    void powerOnAll() {
+        try (var _ = LabStore.lock()) {
+            var nodes = lab.nodes().stream().filter(node -> !lab.isPoweredOn(node)).toList();
+            nodes.forEach(this::prepareBoot);
+            lab.launchTogether(nodes);
+        }
+    }
+
     /**
      * Starts a stopped node without waiting until it is ready. Returns false if it was already
      * running.
@@ -219,29 +228,7 @@ record LabFaults(LabHandle lab) {
             var state = lab.state();
             var target = state.node(node);
             if (!lab.isPoweredOn(node)) {
-                if (lab.processes(node).namespaceExists()) {
-                    // A leftover namespace means that the fence agent powered the node off. The
-                    // agent does not drop unflushed writes, so drop them now.
-                    new ComponentFaultInjector(lab).suspendForPowerCut(node);
-                    new ComponentFaultInjector(lab).dropUnflushedWrites(node);
-                }
-                var bootedState =
-                        lab.store()
-                                .update(
-                                        lab.name(),
-                                        current ->
-                                                current.withUpdatedNode(
-                                                        node,
-                                                        stoppedNode ->
-                                                                stoppedNode.withNewBoot(
-                                                                        UUID.randomUUID()
-                                                                                .toString())));
-                var network = new LabNetwork(bootedState);
-                // Remove the leftovers of an interrupted start.
-                network.detachNode(target);
-                network.attachNode(target);
-                new ComponentFaultInjector(lab).reinjectAfterPowerCut(node);
-                lab.files(node).prepareBoot(bootedState, bootedState.node(node));
+                var bootedState = prepareBoot(node);
                 lab.files(node).launch(bootedState, bootedState.node(node));
                 new ComponentFaultInjector(lab).reinjectAfterLaunch(node);
                 return true;
@@ -254,5 +241,32 @@ record LabFaults(LabHandle lab) {
             new ComponentFaultInjector(lab).reinjectAfterLaunch(node);
             return true;
         }
+    }
+
+    private LabState prepareBoot(String node) {
+        var target = lab.state().node(node);
+        if (lab.processes(node).namespaceExists()) {
+            // A leftover namespace means that the fence agent powered the node off. The
+            // agent does not drop unflushed writes, so drop them now.
+            new ComponentFaultInjector(lab).suspendForPowerCut(node);
+            new ComponentFaultInjector(lab).dropUnflushedWrites(node);
+        }
+        var bootedState =
+                lab.store()
+                        .update(
+                                lab.name(),
+                                current ->
+                                        current.withUpdatedNode(
+                                                node,
+                                                stoppedNode ->
+                                                        stoppedNode.withNewBoot(
+                                                                UUID.randomUUID().toString())));
+        var network = new LabNetwork(bootedState);
+        // Remove the leftovers of an interrupted start.
+        network.detachNode(target);
+        network.attachNode(target);
+        new ComponentFaultInjector(lab).reinjectAfterPowerCut(node);
+        lab.files(node).prepareBoot(bootedState, bootedState.node(node));
+        return bootedState;
     }
 }

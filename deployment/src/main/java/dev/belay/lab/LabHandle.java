@@ -1,10 +1,13 @@
 package dev.belay.lab;
 
 import dev.belay.lab.LabPlan.Role;
+import dev.belay.os.Await;
+import dev.belay.os.Threads;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Identifies a {@link Lab} (a test cluster on this machine), and gives access to its state, files
@@ -96,5 +99,17 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
             throw new LabException(
                     node + " is off; run `belay lab start " + node + "` to power it on");
         }
+    }
+
+    /** Running nodes outrank this process, so launching many one by one would take minutes. */
+    void launchTogether(List<String> nodes) {
+        var state = state();
+        nodes.stream()
+                .map(node ->
+                        CompletableFuture.runAsync(
+                                () -> files(node).launch(state, state.node(node)),
+                                Threads.daemon("launch-" + node)::start))
+                .toList()
+                .forEach(Await::result);
     }
 }

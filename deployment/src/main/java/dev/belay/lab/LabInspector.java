@@ -21,7 +21,7 @@ record LabInspector(LabHandle lab) {
     private static final int LOG_TAIL_LINES = 15;
     private static final int CRASH_LOOP_THRESHOLD = 3;
     private static final long POLL_MILLIS = 100;
-    private static final Duration FULL_CHECK_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration FULL_CHECK_INTERVAL_PER_NODE = Duration.ofMillis(350);
     private static final long REPORT_INTERVAL_SECONDS = 5;
 
     LabStatus status() {
@@ -172,10 +172,11 @@ record LabInspector(LabHandle lab) {
      * Waits until the next full check is due, or until the first node in the list is ready. Only
      * that node is polled, because constant polling of all nodes would slow down their startup.
      */
-    private static void awaitNextCheck(List<LabStatus.Node> unreadyNodes) {
+    private void awaitNextCheck(List<LabStatus.Node> unreadyNodes) {
         var api = unreadyNodes.getFirst().api();
-        for (var startedAt = TimeMark.now(); !startedAt.isOlderThan(FULL_CHECK_INTERVAL); ) {
-            Shell.sleep(POLL_MILLIS);
+        var interval = FULL_CHECK_INTERVAL_PER_NODE.multipliedBy(lab.nodes().size());
+        for (var startedAt = TimeMark.now(); !startedAt.isOlderThan(interval); ) {
+            Shell.sleep(POLL_MILLIS * unreadyNodes.size());
             if (LabApi.isListening(api) && LabApi.notReadyReason(api).isEmpty()) {
                 return;
             }

@@ -106,8 +106,7 @@ final class LabLifecycle {
         if (options.isEncrypted()) {
             new LabTunnel(lab).configure(state);
         }
-        // Launch each node as soon as it is set up, so that its JVM starts while the next node is
-        // prepared.
+
         for (var node : state.nodes()) {
             network.attachNode(node);
             if (options.hasFakeClock()) {
@@ -122,8 +121,8 @@ final class LabLifecycle {
             if (options.formsClusterByJoining()) {
                 new LabMembership(lab).initCluster(node, options.isEncrypted());
             }
-            lab.files(node.name()).launch(state, node);
         }
+        lab.launchTogether(lab.nodes());
     }
 
     private void attachDiskOrWarn(String server) {

@@ -17,8 +17,6 @@ public final class LabOptions {
         void report(String line);
     }
 
-    private static final Duration DEFAULT_STARTUP_TIMEOUT = Duration.ofSeconds(60);
-
     private final String name;
     private final int serverCount;
     private final int witnessCount;
@@ -26,7 +24,7 @@ public final class LabOptions {
     private boolean boundToProcess;
     private boolean replacesExisting;
     private boolean keepsFailedLab;
-    private Duration startupTimeout = DEFAULT_STARTUP_TIMEOUT;
+    private Duration startupTimeout;
     private List<String> nodeCommand = List.of();
     private Map<String, String> environment = Map.of();
     private String settings = "";
@@ -42,6 +40,7 @@ public final class LabOptions {
         this.name = name;
         this.serverCount = serverCount;
         this.witnessCount = witnessCount;
+        this.startupTimeout = LabPlan.startupTimeout(serverCount + witnessCount);
     }
 
     /**
@@ -218,7 +217,7 @@ public final class LabOptions {
         return keepsFailedLab;
     }
 
-    Duration startupTimeout() {
+    public Duration startupTimeout() {
         return startupTimeout;
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -20,8 +21,26 @@ final class LabPlan {
 
     private static final List<String> SERVER_NAMES =
             List.of(
-                    "alpha", "bravo", "charlie", "delta", "echo", "foxtrot", "golf", "hotel",
-                    "india", "juliett");
+                    "alpha",
+                    "bravo",
+                    "charlie",
+                    "delta",
+                    "echo",
+                    "foxtrot",
+                    "golf",
+                    "hotel",
+                    "india",
+                    "juliett",
+                    "kilo",
+                    "lima",
+                    "mike",
+                    "november",
+                    "oscar",
+                    "papa",
+                    "quebec",
+                    "romeo",
+                    "sierra",
+                    "tango");
     private static final int MAX_WITNESSES = 5;
     private static final int MAX_VOTERS = 5;
     private static final int FIRST_NODE_OCTET = 11;
@@ -97,6 +116,11 @@ final class LabPlan {
             nodes.add(new PlannedNode(name, Role.WITNESS, i < votingWitnesses, serverCount + i));
         }
         return List.copyOf(nodes);
+    }
+
+    /** Returns how long the nodes may take to start, given that they share this machine's CPUs. */
+    static Duration startupTimeout(int nodeCount) {
+        return Duration.ofSeconds(30L * Math.max(2, nodeCount - 1));
     }
 
     private static int voterCount(int nodeCount) {

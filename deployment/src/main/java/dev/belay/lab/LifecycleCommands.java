@@ -31,7 +31,7 @@ final class LifecycleCommands {
                 names = "--servers",
                 defaultValue = "2",
                 description =
-                        "Number of servers, which run VMs: 1 to 10 (default: ${DEFAULT-VALUE}).")
+                        "Number of servers, which run VMs: 1 to 20 (default: ${DEFAULT-VALUE}).")
         private int servers;
 
         @Option(
@@ -75,9 +75,9 @@ final class LifecycleCommands {
         @Option(
                 names = "--timeout",
                 paramLabel = "SECONDS",
-                defaultValue = "60",
                 converter = LabConverters.PositiveIntConverter.class,
-                description = "How long to wait for the nodes (default: ${DEFAULT-VALUE}).")
+                description =
+                        "How long to wait for the nodes (default: 60 for three, and 30 for each further node).")
         private int timeoutSeconds;
 
         @Override
@@ -96,7 +96,10 @@ final class LifecycleCommands {
                                     .withLinks(linkCount)
                                     .withReplaceExisting(replace)
                                     .withKeepFailedLab(true)
-                                    .withStartupTimeout(Duration.ofSeconds(timeoutSeconds))
+                                    .withStartupTimeout(
+                                            timeoutSeconds > 0
+                                                    ? Duration.ofSeconds(timeoutSeconds)
+                                                    : LabPlan.startupTimeout(servers + witnesses))
                                     .withProgress(common.progress));
             var startupSeconds = common.progress.elapsedSeconds();
             var status = lab.status();

@@ -58,6 +58,7 @@ record NodeFiles(Path directory) {
                     "-XX:SweeperThreshold=100",
                     "-XX:-AOTReplayTraining",
                     "-XX:+ExitOnOutOfMemoryError",
+                    "-XX:TrimNativeHeapInterval=60000",
                     "--enable-native-access=ALL-UNNAMED",
                     "--sun-misc-unsafe-memory-access=allow");
 

@@ -31,8 +31,8 @@ class LabCommandTest {
 
     @ParameterizedTest
     @CsvSource({
-        "up --servers 0, 1 to 10 servers",
-        "up --servers 99, 1 to 10 servers",
+        "up --servers 0, 1 to 20 servers",
+        "up --servers 99, 1 to 20 servers",
         "up --witnesses 6, 0 to 5 witnesses",
         "up --witnesses=-1, 0 to 5 witnesses",
         "up --witness 1, --witness",

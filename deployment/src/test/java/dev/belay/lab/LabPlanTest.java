@@ -48,7 +48,7 @@ class LabPlanTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, 1", "11, 1", "2, -1", "2, 6"})
+    @CsvSource({"0, 1", "21, 1", "2, -1", "2, 6"})
     void rejectsInvalidNodeCounts(int serverCount, int witnessCount) {
         assertThatThrownBy(() -> LabPlan.nodes(serverCount, witnessCount))
                 .isInstanceOf(LabException.class)

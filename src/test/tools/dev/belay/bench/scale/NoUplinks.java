@@ -21,7 +21,7 @@ final class NoUplinks implements Uplinks {
     }
 
     @Override
-    public void setChangeListener(Runnable listener) {}
+    public void addChangeListener(Runnable listener) {}
 
     @Override
     public CompletionStage<List<UplinkFailover>> existingFailovers() {

@@ -60,7 +60,7 @@ public final class SimulatedNode {
         NODE.complete(
                 RunningNode.start(
                         NodeSettings.load(Path.of(arguments[0])),
-                        settings -> {
+                        (settings, _) -> {
                             var hypervisor =
                                     new SimulatedHypervisor(
                                             settings.dataDir().resolve("simulated"));

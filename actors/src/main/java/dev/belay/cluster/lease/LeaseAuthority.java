@@ -34,4 +34,9 @@ public interface LeaseAuthority {
      * time.
      */
     CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation);
+
+    /** Returns whether a further request would only delay the pending one. */
+    default boolean isOverloaded() {
+        return false;
+    }
 }

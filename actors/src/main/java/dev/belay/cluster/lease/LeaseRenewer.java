@@ -178,7 +178,9 @@ public final class LeaseRenewer implements AutoCloseable {
 
     private void renew() {
         var incarnation = heldIncarnation;
-        if (incarnation.equals(Incarnation.NONE) || inFlight.get() >= MAX_IN_FLIGHT) {
+        if (incarnation.equals(Incarnation.NONE)
+                || inFlight.get() >= MAX_IN_FLIGHT
+                || authority.isOverloaded()) {
             return;
         }
         inFlight.incrementAndGet();

@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,8 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     private final int livenessPort;
     private final AtomicLong requestIds = new AtomicLong();
     private volatile @Nullable LeaseAuthority localAuthority;
+    private volatile BooleanSupplier isQuorumStarved = () -> false;
+    private final AtomicInteger pendingLocalRequests = new AtomicInteger();
 
     /**
      * The {@link System#nanoTime} at which the fallback begins unless the local journal responds
@@ -64,14 +67,29 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         localAuthority = authority;
     }
 
+    /** Sets the test for whether most voters are connected, but lack CPU time. */
+    public void setStarvationHint(BooleanSupplier hint) {
+        isQuorumStarved = hint;
+    }
+
+    @Override
+    public boolean isOverloaded() {
+        return pendingLocalRequests.get() > 0 && isQuorumStarved.getAsBoolean();
+    }
+
     @Override
     public CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation) {
         var requests = new ArrayList<CompletionStage<Verdict>>();
         var authority = localAuthority;
         if (authority != null) {
-            requests.add(authority.renew(server, incarnation).thenApply(this::onLocalVerdict));
+            var request = authority.renew(server, incarnation);
+            pendingLocalRequests.incrementAndGet();
+            requests.add(
+                    request.whenComplete((_, _) -> pendingLocalRequests.decrementAndGet())
+                            .thenApply(this::onLocalVerdict));
         }
-        if (System.nanoTime() - fallbackAtNanos >= 0) {
+        // Each voter that is asked reads from the quorum too, which multiplies the load.
+        if (System.nanoTime() - fallbackAtNanos >= 0 && !isOverloaded()) {
             for (var voter : otherVoters()) {
                 requests.add(renewViaVoterAsync(voter, server, incarnation));
             }

@@ -58,7 +58,8 @@ import org.slf4j.LoggerFactory;
  *  belay/1 links                         belay/1 links JSON (see LinkReportExchange)
  *  belay/1 running                       belay/1 running VM:EPOCH … (see RunningReplicaCheck)
  *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
- *  belay/1 discard                       (echoes the request; see BandwidthProbe)
+ *  belay/1 member                        belay/1 member GENERATION (see MemberFinder)
+ * belay/1 discard                       (echoes the request; see BandwidthProbe)
  *  belay/1 qemus                         belay/1 qemus USABLE_BUILD,… RUNNING_BUILD,…
  *  belay/1 qemu VM EPOCH                 belay/1 qemu BUILD
  *  belay/1 machine VM EPOCH              belay/1 machine QEMU_MACHINE_TYPE
@@ -67,9 +68,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class LivenessPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessPort.class);
-    private static final int MAX_CONNECTIONS = 64;
+    private static final int MAX_CONNECTIONS = 256;
     private static final int MAX_LINE_LENGTH = 200;
-    private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(40);
     private static final Duration QUORUM_TIMEOUT = Duration.ofSeconds(2);
 
     static final String PROTOCOL = "belay/1";
@@ -168,6 +169,7 @@ public final class LivenessPort implements AutoCloseable {
     private final Semaphore connectionPermits = new Semaphore(MAX_CONNECTIONS);
     private final Map<String, UnaryOperator<String>> handlers = new ConcurrentHashMap<>();
     private volatile @Nullable LeaseAuthority leaseAuthority;
+    private final ReplyRevision revision = new ReplyRevision();
 
     private LivenessPort(
             ServerSocket serverSocket,
@@ -178,6 +180,7 @@ public final class LivenessPort implements AutoCloseable {
         register(PROTOCOL + " look", _ -> statusSupplier.get().toLine());
         register(LinkExerciser.REQUEST, line -> line);
         register(PROTOCOL + " renew ", line -> onRenewRequest(line.split(" ")));
+        revision.track("disarm", () -> disarmCountdown.remaining().periodNumber());
         register(
                 TIME_REQUEST,
                 _ ->
@@ -197,6 +200,16 @@ public final class LivenessPort implements AutoCloseable {
      */
     void register(String request, UnaryOperator<String> handler) {
         handlers.put(request, handler);
+    }
+
+    /** Registers a reply that other nodes fetch again only when the {@link #revision} changes. */
+    void registerCached(String request, Supplier<String> reply) {
+        var tracked = revision.track(request, reply);
+        register(request, _ -> tracked.get());
+    }
+
+    public ReplyRevision revision() {
+        return revision;
     }
 
     /**
@@ -242,7 +255,8 @@ public final class LivenessPort implements AutoCloseable {
 
     /** Sets whether this node reports that its API accepts unauthenticated requests. */
     public void setApiOpenToAll(boolean isOpenToAll) {
-        register(API_ACCESS_REQUEST, _ -> isOpenToAll ? API_OPEN_REPLY : API_PROTECTED_REPLY);
+        registerCached(
+                API_ACCESS_REQUEST, () -> isOpenToAll ? API_OPEN_REPLY : API_PROTECTED_REPLY);
     }
 
     /**
@@ -268,7 +282,7 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     public void setReportSupplier(Supplier<NodeReport> supplier) {
-        register(NodeReport.REQUEST, _ -> supplier.get().toLine());
+        registerCached(NodeReport.REQUEST, () -> supplier.get().toLine());
     }
 
     public int port() {

@@ -6,21 +6,24 @@ import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.server.ServerLiveness.ConnectResult;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a connection open to one server's {@link LivenessPort} and probes it a few times per
- * second. The listener receives every result, and is notified immediately when the connection
- * breaks.
+ * second, unless beacons allow a {@link ProbeRest}. The listener receives every result, and is
+ * notified immediately when the connection breaks.
  *
  * <p>A server also runs watchdogs, which supervise its VM processes and outlive its node process.
  * If the node process refuses connections or is silent, the watchdogs' port is probed too.
@@ -29,7 +32,9 @@ final class LivenessProbe {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessProbe.class);
     private static final int PROBE_INTERVAL_MILLIS = 200;
     private static final int RETRY_INTERVAL_MILLIS = 50;
+    private static final int MAX_RETRY_INTERVAL_MILLIS = 1000;
     private static final int REPLY_TIMEOUT_MILLIS = 400;
+    private static final int MAX_REPLY_TIMEOUTS = 10;
     private static final int CONNECT_TIMEOUT_MILLIS = 250;
 
     /** Short enough that the watchdogs have been probed by the time a reply times out. */
@@ -59,17 +64,22 @@ final class LivenessProbe {
     private final LivenessPort.Ports ports;
     private final Supplier<Optional<Long>> removedMemberUid;
     private final Listener listener;
+    private final ProbeRest rest;
     private final WatchdogProbe watchdogProbe;
     private volatile boolean stopped;
 
     /** Kept so that an unexpected reply is logged only once. Accessed only by the probe thread. */
     private String lastUnexpectedReply = "";
 
+    private TimeMark lastReplyAt = TimeMark.now();
+
     private LivenessProbe(
             NodeDirectory.Node server,
             LivenessPort.Ports ports,
             Supplier<Optional<Long>> removedMemberUid,
+            ProbeRest rest,
             Listener listener) {
+        this.rest = rest;
         this.server = server;
         this.ports = ports;
         this.removedMemberUid = removedMemberUid;
@@ -88,8 +98,9 @@ final class LivenessProbe {
             NodeDirectory.Node server,
             LivenessPort.Ports ports,
             Supplier<Optional<Long>> removedMemberUid,
+            ProbeRest rest,
             Listener listener) {
-        var probe = new LivenessProbe(server, ports, removedMemberUid, listener);
+        var probe = new LivenessProbe(server, ports, removedMemberUid, rest, listener);
         LivenessPort.startThread("watch-" + server.name(), probe::run);
         LivenessPort.startThread(
                 "watchdogs-" + server.name(), () -> probe.watchdogProbe.run(() -> probe.stopped));
@@ -98,7 +109,7 @@ final class LivenessProbe {
 
     private void run() {
         while (!stopped) {
-            try (var connection = new Socket()) {
+            try (var connection = SocketChannel.open().socket()) {
                 connection.connect(address(ports.node()), CONNECT_TIMEOUT_MILLIS);
                 connection.setTcpNoDelay(true);
                 probeWhileConnected(connection);
@@ -120,20 +131,63 @@ final class LivenessProbe {
             connection.setSoTimeout(REPLY_TIMEOUT_MILLIS);
             var request = removedMemberUid.get().map(uid -> "removed " + uid).orElse("look");
             connection.getOutputStream().write((PROTOCOL + " " + request + "\n").getBytes(ASCII));
-            var line = LivenessPort.readLine(in);
+            var line = readReply(in);
             if (line == null) {
                 throw new IOException("closed");
             }
             watchdogProbe.onNodeReplied();
+            lastReplyAt = TimeMark.now();
             var status = parseStatus(line);
             listener.onResult(
                     status.isPresent() ? ConnectResult.RESPONDED : ConnectResult.NO_RESPONSE,
                     ConnectResult.NO_RESPONSE,
                     status);
-            if (!awaitNextProbe(connection, in)) {
+            boolean isOpen =
+                    status.isPresent() && rest.isPossible()
+                            ? rest(connection, status.get())
+                            : awaitNextProbe(connection, in);
+            if (!isOpen) {
                 return;
             }
         }
+    }
+
+    /** Waits longer while beacons show that the process is only slow. */
+    private @Nullable String readReply(BufferedReader in) throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return LivenessPort.readLine(in);
+            } catch (SocketTimeoutException e) {
+                if (!rest.isPossible() || attempt == MAX_REPLY_TIMEOUTS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private boolean rest(Socket connection, LivenessPort.StatusReply status) throws IOException {
+        watchdogProbe.setResting(true);
+        try {
+            boolean isOpen = rest.await(connection.getChannel(), status);
+            if (isOpen && rest.isServerOverdue()) {
+                // The beacons have gone unanswered for as long as a probe would wait.
+                reportSilence();
+            } else {
+                watchdogProbe.onNodeReplied();
+            }
+            return isOpen;
+        } finally {
+            lastReplyAt = TimeMark.now();
+            watchdogProbe.setResting(false);
+        }
+    }
+
+    private void backOff() {
+        Await.sleepMillis(
+                Math.clamp(
+                        lastReplyAt.elapsed().toMillis() / 60,
+                        RETRY_INTERVAL_MILLIS,
+                        MAX_RETRY_INTERVAL_MILLIS));
     }
 
     private Optional<LivenessPort.StatusReply> parseStatus(String line) {
@@ -176,7 +230,7 @@ final class LivenessProbe {
             onConnectionRefused();
         } else {
             reportSilence();
-            Await.sleepMillis(RETRY_INTERVAL_MILLIS);
+            backOff();
         }
     }
 
@@ -191,7 +245,7 @@ final class LivenessProbe {
         } else {
             reportSilence();
         }
-        Await.sleepMillis(RETRY_INTERVAL_MILLIS);
+        backOff();
     }
 
     private ConnectResult tryConnect(int port) {

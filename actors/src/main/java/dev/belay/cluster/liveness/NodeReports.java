@@ -1,6 +1,7 @@
 package dev.belay.cluster.liveness;
 
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.beacon.NodeSummary;
 import dev.belay.model.ServerName;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
@@ -40,6 +41,11 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
     @Override
     int timeoutMillis() {
         return 2000;
+    }
+
+    @Override
+    Optional<ReceivedReport> whenUnchanged(ReceivedReport cached, NodeSummary summary) {
+        return Optional.of(new ReceivedReport(cached.report(), TimeMark.now()));
     }
 
     @Override

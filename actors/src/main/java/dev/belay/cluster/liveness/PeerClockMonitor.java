@@ -2,6 +2,7 @@ package dev.belay.cluster.liveness;
 
 import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.beacon.NodeSummary;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.Optional;
@@ -39,7 +40,9 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
     @Override
     Optional<Duration> onReply(ServerName peer, String reply, Duration roundTrip) {
         long midpointMillis = System.currentTimeMillis() - roundTrip.toMillis() / 2;
+        // A reply that waited for CPU time would look like skew.
         return LivenessPort.TimeReply.parse(reply)
+                .filter(_ -> roundTrip.compareTo(SKEW_TOLERANCE) < 0)
                 .map(timeReply -> {
                     disarmCountdown.start(
                             timeReply.disarmRemaining().periodNumber(),
@@ -48,6 +51,13 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
                     warnOfNewSkew(peer, skew);
                     return skew;
                 });
+    }
+
+    /** A beacon's time is imprecise, but reveals a clock that has drifted or was set. */
+    @Override
+    Optional<Duration> whenUnchanged(Duration cached, NodeSummary summary) {
+        var change = cached.minusMillis(summary.clockMillis() - System.currentTimeMillis()).abs();
+        return Optional.of(cached).filter(_ -> change.compareTo(SKEW_TOLERANCE.dividedBy(4)) < 0);
     }
 
     private void warnOfNewSkew(ServerName peer, Duration skew) {

@@ -87,9 +87,9 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
     }
 
     static void registerHandlers(LivenessPort livenessPort, QemuBuilds localBuilds) {
-        livenessPort.register(
+        livenessPort.registerCached(
                 BUILDS_REQUEST,
-                _ ->
+                () ->
                         BUILDS_REQUEST
                                 + " "
                                 + formatBuilds(localBuilds.usableBuilds())

@@ -31,6 +31,7 @@ public final class RunningReplicaCheck {
     private static final String REQUEST = LivenessPort.PROTOCOL + " running";
 
     private static final Duration INTERVAL = Duration.ofMillis(200);
+    private static final Duration IDLE_INTERVAL = Duration.ofMillis(500);
 
     /** Longer than an election, but too short for a lease to expire. */
     private static final Duration TOLERATED_QUORUM_LOSS = Duration.ofMillis(1500);
@@ -73,7 +74,11 @@ public final class RunningReplicaCheck {
     /** Returns the task that asks the servers, which the caller starts. */
     public PeriodicTask createTask() {
         return new PeriodicTask(
-                "poll-running", "check which VMs run", Duration.ZERO, () -> INTERVAL, this::run);
+                "poll-running",
+                "check which VMs run",
+                Duration.ZERO,
+                () -> isSettled() ? IDLE_INTERVAL : INTERVAL,
+                this::run);
     }
 
     /**
@@ -96,6 +101,13 @@ public final class RunningReplicaCheck {
     private boolean isConfirmed(ReplicaId replica) {
         var replies = repliesByServer.get(replica.server());
         return replies != null && replies.hasReplied && !replies.missing.contains(replica);
+    }
+
+    private boolean isSettled() {
+        return !lastQuorum.isOlderThan(INTERVAL)
+                && repliesByServer.size() == nodes.nodes().size()
+                && repliesByServer.values().stream()
+                        .allMatch(replies -> replies.hasReplied && replies.missing.isEmpty());
     }
 
     private void run() {

@@ -8,6 +8,7 @@ import dev.belay.cluster.PartitionView;
 import dev.belay.cluster.PartitionWorkload;
 import dev.belay.cluster.ReconnectingServers;
 import dev.belay.cluster.SelfDowned;
+import dev.belay.cluster.beacon.Beacons;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.server.IsolationCheck;
 import dev.belay.decision.server.ReconnectGrace;
@@ -17,6 +18,8 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.VanishedServerCount;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
+import dev.belay.os.TimerAlignment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -40,6 +43,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.apache.pekko.cluster.Cluster;
+import org.apache.pekko.cluster.ClusterEvent;
 import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.UniqueAddress;
@@ -63,6 +67,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             implements Message {}
 
     record CheckServers() implements Message {}
+
+    record MembershipChanged() implements Message {}
 
     record ProbeCompleted(
             ServerName server,
@@ -103,7 +109,15 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             implements Notification {}
 
     private static final Duration CHECK_INTERVAL = Duration.ofMillis(100);
+
+    /** Applies while every server responds or is fenced. Any change triggers a check at once. */
+    private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(1);
+
     private static final Duration REMOVAL_GRACE_PERIOD = Duration.ofSeconds(2);
+
+    /** Combines a burst of events, and lets Pekko's view of the cluster catch up with them. */
+    private static final Duration EVENT_DELAY = Duration.ofMillis(20);
+
     private static final String VOTER_ROLE = "voter";
 
     private final NodeDirectory nodeDirectory;
@@ -111,6 +125,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private final Duration massFailureWindow;
     private final ClusterModel model;
     private final Cluster cluster;
+    private final Beacons beacons;
+    private final TimerScheduler<Message> timers;
     private final Map<ServerName, ActorRef<Notification>> listeners = new HashMap<>();
 
     /** The servers whose listeners must be notified as soon as the server responds. */
@@ -133,6 +149,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private final BooleanSupplier hasQuorum;
     private final ReconnectingServers reconnectingServers;
     private boolean selfDownedPublished;
+    private TimeMark nextCheckAt = TimeMark.now();
     private ReconnectGrace reconnectGrace = ReconnectGrace.NONE;
 
     /**
@@ -146,6 +163,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             ServerLiveness.Timeouts timeouts,
             Duration massFailureWindow,
             LivenessPort.Ports ports,
+            Beacons beacons,
             ClusterModel model) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers ->
@@ -156,6 +174,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                                 timeouts,
                                 massFailureWindow,
                                 ports,
+                                beacons,
                                 model)));
     }
 
@@ -166,8 +185,11 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             ServerLiveness.Timeouts timeouts,
             Duration massFailureWindow,
             LivenessPort.Ports ports,
+            Beacons beacons,
             ClusterModel model) {
         super(context);
+        this.beacons = beacons;
+        this.timers = timers;
         context.setLoggerName(ServerFailureDetector.class);
         this.nodeDirectory = nodeDirectory;
         this.timeouts = timeouts;
@@ -182,8 +204,31 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         .orElse(() -> false);
         this.reconnectingServers = setup.get(ReconnectingServers.class).orElseThrow();
         this.ports = ports;
-        updateProbes();
-        timers.startTimerWithFixedDelay(new CheckServers(), CHECK_INTERVAL);
+        if (isVoter()) {
+            updateProbes();
+        }
+        var events =
+                context.messageAdapter(
+                        ClusterEvent.ClusterDomainEvent.class, _ -> new MembershipChanged());
+        cluster.subscribe(
+                Adapter.toClassic(events),
+                ClusterEvent.initialStateAsEvents(),
+                ClusterEvent.MemberEvent.class,
+                ClusterEvent.ReachabilityChanged.class);
+        checkWithin(CHECK_INTERVAL);
+    }
+
+    private void checkWithin(Duration delay) {
+        if (!timers.isTimerActive(new CheckServers())
+                || nextCheckAt.remaining().compareTo(delay) > 0) {
+            nextCheckAt = TimeMark.after(delay);
+            timers.startSingleTimer(new CheckServers(), delay);
+        }
+    }
+
+    private boolean isInDoubt(ServerName server) {
+        return (!model.isReachable(server) || serversWatchedForResponse.contains(server))
+                && model.server(server).filter(ServerState.Fenced.class::isInstance).isEmpty();
     }
 
     private void updateProbes() {
@@ -197,10 +242,18 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             }
         }
         for (var server : servers) {
-            if (!server.name().equals(nodeDirectory.self())) {
+            // Only voters judge servers. Other nodes probe just for ReconnectingServers.
+            if (!isVoter() && beacons.summaryOf(server.name()).isPresent()) {
+                Optional.ofNullable(probeCancelers.remove(server.name())).ifPresent(Runnable::run);
+            } else if (!server.name().equals(nodeDirectory.self())
+                    && (isVoter() || model.isReachable(server.name()))) {
                 probeCancelers.computeIfAbsent(server.name(), _ -> startProbe(server));
             }
         }
+    }
+
+    private boolean isVoter() {
+        return cluster.getSelfRoles().contains(VOTER_ROLE);
     }
 
     private Runnable startProbe(NodeDirectory.Node server) {
@@ -209,6 +262,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                 server,
                 ports,
                 () -> Optional.ofNullable(removedUids.get(server.name())),
+                new ProbeRest(beacons, server.name(), () -> model.isReachable(server.name())),
                 (nodeResult, watchdogResult, status) -> {
                     reconnectingServers.onProbeResult(
                             server.address(),
@@ -238,8 +292,16 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             case Subscribe(var server, var listener) -> {
                 listeners.put(server, listener);
                 serversWatchedForResponse.add(server);
+                checkWithin(EVENT_DELAY);
             }
-            case CheckServers() -> checkServers();
+            case MembershipChanged() -> checkWithin(EVENT_DELAY);
+            case CheckServers() -> {
+                checkServers();
+                checkWithin(
+                        listeners.keySet().stream().anyMatch(this::isInDoubt)
+                                ? CHECK_INTERVAL
+                                : TimerAlignment.nextDelay(IDLE_CHECK_INTERVAL));
+            }
             case ProbeCompleted probe when nodeDirectory.node(probe.server()).isEmpty() -> {
                 // The result was in flight when the server left the cluster.
             }
@@ -253,9 +315,9 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         now().monotonic());
                 status.ifPresent(reply ->
                         notifyRespondedIfWatched(server, Optional.of(reply.incarnation())));
-                // Reread the heartbeat status after each probe, so that no verdict rests on stale
-                // heartbeats.
-                checkServers();
+                if (nodeResult != ConnectResult.RESPONDED) {
+                    checkWithin(listeners.containsKey(server) ? Duration.ZERO : CHECK_INTERVAL);
+                }
             }
         }
         return this;
@@ -306,7 +368,12 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                     name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
         }
         boolean isIsolated =
-                IsolationCheck.isIsolated(hasQuorum.getAsBoolean(), livenessByServer.values());
+                IsolationCheck.isIsolated(
+                        hasQuorum.getAsBoolean(),
+                        livenessByServer.entrySet().stream()
+                                .filter(entry -> !beacons.isExcused(entry.getKey()))
+                                .map(Map.Entry::getValue)
+                                .toList());
         reconnectGrace = reconnectGrace.update(isIsolated, now().monotonic());
         boolean mayBeNetworkOutage =
                 isIsolated || reconnectGrace.isActive(now().monotonic(), massFailureWindow);
@@ -375,20 +442,29 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private boolean isReachedByMajoritySide(Member member) {
         var members = new HashSet<UniqueAddress>();
         var voters = new HashSet<UniqueAddress>();
+        var reachability = cluster.readView().reachability();
         for (var peer : cluster.state().getMembers()) {
             if (isUp(peer)) {
                 members.add(peer.uniqueAddress());
+                if (reportsUnreachable(peer, member)) {
+                    reachability =
+                            reachability.unreachable(peer.uniqueAddress(), member.uniqueAddress());
+                }
                 if (peer.hasRole(VOTER_ROLE)) {
                     voters.add(peer.uniqueAddress());
                 }
             }
         }
-        return new PartitionView(
-                        cluster.selfUniqueAddress(),
-                        members,
-                        voters,
-                        cluster.readView().reachability())
+        return new PartitionView(cluster.selfUniqueAddress(), members, voters, reachability)
                 .isReachedByMajoritySide(member.uniqueAddress());
+    }
+
+    private boolean reportsUnreachable(Member observer, Member subject) {
+        return nameOf(observer)
+                .flatMap(beacons::summaryOf)
+                .filter(summary ->
+                        summary.unreachableUids().contains(subject.uniqueAddress().longUid()))
+                .isPresent();
     }
 
     private boolean lacksLeaseDespiteQuorum(LivenessPort.StatusReply status) {

@@ -30,6 +30,7 @@ final class WatchdogProbe {
     private final InetSocketAddress address;
     private final Duration overdueAfter;
     private volatile ReplyGap currentGap = new ReplyGap();
+    private boolean isResting;
 
     WatchdogProbe(InetSocketAddress address, Duration overdueAfter) {
         this.address = address;
@@ -53,8 +54,26 @@ final class WatchdogProbe {
                 : ConnectResult.RESPONDED;
     }
 
+    /** Lets the thread sleep while the node process is not being probed. */
+    synchronized void setResting(boolean resting) {
+        isResting = resting;
+        notifyAll();
+    }
+
+    private synchronized boolean awaitWork() {
+        try {
+            while (isResting) {
+                wait();
+            }
+            return true;
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
     void run(BooleanSupplier shouldStop) {
-        while (Await.sleepMillis(INTERVAL_MILLIS) && !shouldStop.getAsBoolean()) {
+        while (Await.sleepMillis(INTERVAL_MILLIS) && awaitWork() && !shouldStop.getAsBoolean()) {
             var gap = currentGap;
             if (gap.startedAt.isOlderThan(overdueAfter) && watchdogResponds()) {
                 gap.watchdogResponseExpiry = TimeMark.after(RESPONSE_VALIDITY);

@@ -57,6 +57,26 @@ public record LinkReport(
         }
     }
 
+    /** Returns the report without the values that change all the time. */
+    public LinkReport withoutMeasurements() {
+        return new LinkReport(
+                node,
+                nodeAddress,
+                nics,
+                paths.stream()
+                        .map(path ->
+                                new LinkPath(
+                                        path.from(),
+                                        path.to(),
+                                        path.link(),
+                                        path.state(),
+                                        path.inUse(),
+                                        0,
+                                        0))
+                        .toList(),
+                problem);
+    }
+
     public Optional<NicAddress> nicIn(Subnet subnet) {
         return nics.stream().filter(nic -> subnet.contains(nic.address())).findFirst();
     }

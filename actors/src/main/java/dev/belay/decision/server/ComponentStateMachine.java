@@ -110,12 +110,21 @@ public record ComponentStateMachine(
         }
     }
 
+    /** Returns whether further polls with the same readings would change nothing. */
+    public boolean isSettled() {
+        return trackedComponents.stream()
+                .allMatch(tracked -> tracked.recentFailures() == 0 && tracked.worsePolls() == 0);
+    }
+
     public List<Component> reportedComponents() {
         return trackedComponents.stream().map(TrackedComponent::reported).toList();
     }
 
     /** Applies one poll, which lists all components that the sensor found. */
     public ComponentStateMachine onReadings(List<Component> readings) {
+        if (isSettled() && readings.equals(reportedComponents())) {
+            return this;
+        }
         var next = new ArrayList<TrackedComponent>();
         for (var reading : readings) {
             next.add(

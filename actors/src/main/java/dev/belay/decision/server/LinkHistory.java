@@ -4,6 +4,7 @@ import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
 import dev.belay.model.ServerName;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -46,7 +47,9 @@ public record LinkHistory(List<Sample> samples) {
             long lostPackets,
             long roundTripMillis,
             long peerBytes,
-            long totalBytes) {}
+            long totalBytes) {
+        public static final Sample IDLE = new Sample(0, 0, 0, 0, 0);
+    }
 
     public LinkHistory {
         samples = List.copyOf(samples);
@@ -58,6 +61,15 @@ public record LinkHistory(List<Sample> samples) {
                                 samples.stream().skip(samples.size() < WINDOW ? 0 : 1),
                                 Stream.of(sample))
                         .toList());
+    }
+
+    public List<Component> components(ServerName peer) {
+        // Most links of a large cluster are too quiet to judge, which is cheap to tell.
+        return Collections.frequency(samples, Sample.IDLE) == samples.size()
+                ? List.of(
+                        healthyIf(false, Kind.LINK_LOSS, peer),
+                        healthyIf(false, Kind.LINK_DELAY, peer))
+                : List.of(loss(peer), delay(peer));
     }
 
     public Component loss(ServerName peer) {

@@ -7,6 +7,8 @@ import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.beacon.Beacons;
+import dev.belay.cluster.beacon.NodeSummary;
 import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.server.ServerLiveness.ConnectResult;
@@ -14,20 +16,26 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests the liveness port over loopback sockets. Other nodes probe this port to check that a node
@@ -73,11 +81,69 @@ class LivenessPortTest {
         }
     }
 
+    private static Beacons beacons(ServerName self, int port) {
+        return new Beacons(
+                new NodeDirectory(
+                        self,
+                        List.of(
+                                new Node(ALPHA, Role.SERVER, "127.0.0.1", 1, true, ""),
+                                new Node(
+                                        new ServerName("observer"),
+                                        Role.WITNESS,
+                                        "127.0.0.2",
+                                        1,
+                                        true,
+                                        ""))),
+                port);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void restingProbeWakesWhenBeaconsStopOrTheConnectionCloses(boolean isClosed) throws Exception {
+        int port = freePort();
+        var summary = new NodeSummary(1, 1, true, 0, 0, 0, Set.of());
+        var restingTicks = new AtomicInteger();
+        var remote = beacons(ALPHA, port);
+        try (var local = beacons(new ServerName("observer"), port);
+                var listener =
+                        ServerSocketChannel.open().bind(new InetSocketAddress("127.0.0.1", port));
+                var client = SocketChannel.open(listener.getLocalAddress());
+                var server = listener.accept()) {
+            local.start(() -> summary);
+            remote.start(() -> summary);
+            var rest = new ProbeRest(local, ALPHA, () -> restingTicks.incrementAndGet() > 0);
+            // A busy machine can delay the beacons, which rightly ends a rest early.
+            var isOpen =
+                    new FutureTask<>(() -> {
+                        boolean open;
+                        do {
+                            open =
+                                    rest.await(
+                                            client,
+                                            new LivenessPort.StatusReply(
+                                                    ALPHA, "run", INCARNATION, 2500));
+                        } while (open && (isClosed || restingTicks.get() < 3));
+                        return open;
+                    });
+            Thread.ofPlatform().daemon().start(isOpen);
+            await().atMost(60, TimeUnit.SECONDS).until(() -> restingTicks.get() >= 3);
+            if (isClosed) {
+                server.shutdownOutput();
+            } else {
+                remote.close();
+            }
+            assertThat(isOpen.get(20, TimeUnit.SECONDS)).isEqualTo(!isClosed);
+        } finally {
+            remote.close();
+        }
+    }
+
     private Runnable startProbe(int clusterPort, int nodePort, int replicaPort) {
         return LivenessProbe.start(
                 new Node(ALPHA, Role.SERVER, "127.0.0.1", clusterPort, true, ""),
                 new LivenessPort.Ports(nodePort, replicaPort),
                 () -> removedUid,
+                new ProbeRest(beacons(ALPHA, nodePort), ALPHA, () -> true),
                 (node, replicas, _) -> results.add(new ProbeResult(node, replicas)));
     }
 

@@ -7,6 +7,7 @@ import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.beacon.NodeSummary;
 import dev.belay.cluster.liveness.PeerPoller.EvictionPolicy;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -14,6 +15,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -46,7 +51,7 @@ class PeerPollerTest {
         boolean pollWithReply(LivenessPort peer, String reply) {
             peer.register(REQUEST, _ -> reply);
             lastReply = "";
-            pollAll();
+            pollChanged(_ -> Optional.empty());
             return lastReply.equals(reply);
         }
     }
@@ -80,6 +85,38 @@ class PeerPollerTest {
             // IOException.
             assertThat(poller.pollWithReply(peer, "x".repeat(NodeReport.MAX_LENGTH + 1))).isFalse();
             assertThat(poller.cachedValue(PEER.name()).isPresent()).isEqualTo(keptIfUnreachable);
+        }
+    }
+
+    @Test
+    void asksAgainOnlyWhenTheRevisionChanges() throws IOException {
+        var status = new LivenessPort.StatusReply(PEER.name(), "run", new Incarnation(1), 0);
+        var reply = new AtomicReference<>("valid");
+        var retry = await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO);
+        try (var peer = LivenessPort.open("127.0.0.1", 0, () -> status, new DisarmCountdown())) {
+            peer.registerCached(REQUEST, reply::get);
+            var poller = new Poller(peer.port(), EvictionPolicy.NEVER);
+            Supplier<String> fetched =
+                    () -> {
+                        peer.revision().refresh();
+                        poller.lastReply = "";
+                        poller.pollChanged(_ ->
+                                Optional.of(
+                                        new NodeSummary(
+                                                1,
+                                                1,
+                                                true,
+                                                peer.revision().current(),
+                                                0,
+                                                0,
+                                                Set.of())));
+                        return poller.lastReply;
+                    };
+            retry.until(fetched::get, "valid"::equals);
+            assertThat(fetched.get()).isEmpty();
+            assertThat(poller.cachedValue(PEER.name())).contains("valid");
+            reply.set("changed");
+            retry.until(fetched::get, "changed"::equals);
         }
     }
 }

@@ -34,6 +34,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.SSLParameters;
 
 /**
  * An HTTP client for the Belay API that tries the nodes in order until one responds. A modifying
@@ -79,13 +80,26 @@ public final class ApiClient implements AutoCloseable {
         this.token = token;
         this.http =
                 newHttpClient(
-                        chooseConnectTimeout(nodes.size() > 1, sslContext.isPresent()), sslContext);
+                        chooseConnectTimeout(nodes.size() > 1, sslContext.isPresent()),
+                        sslContext,
+                        nodes);
+    }
+
+    /** Initializes the JSON library, which can overlap with parsing the arguments. */
+    public static void warmUp() {
+        MAPPER.readerFor(JsonNode.class);
     }
 
     private static HttpClient newHttpClient(
-            Duration connectTimeout, Optional<SSLContext> sslContext) {
+            Duration connectTimeout, Optional<SSLContext> sslContext, List<URI> targets) {
         var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
-        sslContext.ifPresent(builder::sslContext);
+        if (targets.stream().allMatch(uri -> "http".equals(uri.getScheme()))) {
+            // The client would otherwise load all ciphers and CA certificates, and never use them.
+            builder.sslContext(new SSLContext(null, null, "none") {})
+                    .sslParameters(new SSLParameters());
+        } else {
+            sslContext.ifPresent(builder::sslContext);
+        }
         return builder.connectTimeout(connectTimeout).build();
     }
 
@@ -107,7 +121,7 @@ public final class ApiClient implements AutoCloseable {
         public Response send(String method, URI uri, Optional<Content> content)
                 throws IOException, InterruptedException {
             var request = buildRequest(uri, method, content, timeout, Optional.empty());
-            var client = newHttpClient(connectTimeout, sslContext);
+            var client = newHttpClient(connectTimeout, sslContext, List.of(uri));
             try {
                 var response = client.send(request, BodyHandlers.ofString());
                 return Response.of(response.statusCode(), response.body(), isUpToDate(response));

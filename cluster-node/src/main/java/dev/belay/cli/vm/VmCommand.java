@@ -26,28 +26,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
 /** Implements {@code belay vm}, which creates and manages VMs. */
-@Command(
-        name = "vm",
-        description = "Create and manage VMs.",
-        subcommands = {
-            VmChangeCommand.class,
-            VmDisksCommand.class,
-            VmBackupCommand.class,
-            VmBackupsCommand.class,
-            VmRestoreCommand.class,
-            SnapshotCommands.TakeSnapshot.class,
-            SnapshotCommands.ListOrRemoveSnapshots.class,
-            SnapshotCommands.Revert.class,
-            SnapshotCommands.Clone.class,
-            VmImportCommand.class,
-            AdoptionCommands.Adopt.class,
-            AdoptionCommands.Release.class,
-            VmVerifyCommand.class,
-            VmAddressesCommand.class,
-            VmScreenCommand.class,
-            VmScreenshotCommand.class,
-            VmTerminalCommand.class
-        })
+@Command(name = "vm", description = "Create and manage VMs.", addMethodSubcommands = false)
 public final class VmCommand extends ApiCommand {
     private static final String NAME_HELP = "VM name";
     private static final String DRIVE_HELP =

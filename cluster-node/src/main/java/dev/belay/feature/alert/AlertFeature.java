@@ -101,7 +101,9 @@ public final class AlertFeature {
                 _ -> resources(alerts::sendTestAlert),
                 Stream.concat(
                                 alerts.tasks().stream(),
-                                Stream.of(reports.createTask(), speedMonitor.createTask()))
+                                Stream.of(
+                                        reports.createTask(node.beacons()),
+                                        speedMonitor.createTask()))
                         .toList());
     }
 

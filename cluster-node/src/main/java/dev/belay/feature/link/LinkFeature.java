@@ -25,9 +25,22 @@ public final class LinkFeature {
 
     public static Feature of(NodeContext node, LocalLinks localLinks, Tunnel tunnel) {
         var surveyor = new LinkSurveyor(node, localLinks);
+        var states =
+                node.livenessPort()
+                        .revision()
+                        .track(
+                                "links",
+                                () ->
+                                        node.reader().state(Singletons.LINKS).links().isEmpty()
+                                                ? Optional.empty()
+                                                : Optional.of(
+                                                        localLinks.report().withoutMeasurements()));
         LinkReportExchange.answerOn(
                 node.livenessPort(),
-                () -> Mappers.PLAIN.valueToTree(localLinks.report()).toString());
+                () -> {
+                    var _ = states.get();
+                    return Mappers.PLAIN.valueToTree(localLinks.report()).toString();
+                });
         node.statusSources().addConcernSource(surveyor::concerns);
         return new Feature(
                 api -> resources(api, surveyor::survey),

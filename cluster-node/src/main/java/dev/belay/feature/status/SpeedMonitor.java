@@ -13,12 +13,15 @@ import dev.belay.decision.status.SustainedConcern;
 import dev.belay.os.Await;
 import dev.belay.os.PeriodicTask;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -38,6 +41,10 @@ public final class SpeedMonitor {
 
     private static final Duration ROUND_TRIP_TIMEOUT = Duration.ofSeconds(3);
     private static final int ATTEMPTS = 3;
+
+    /** In a larger cluster, the healthy links take turns. */
+    private static final int PEERS_PER_ROUND = 2;
+
     private static final long RETRY_DELAY_MILLIS = 50;
 
     private final NodeDirectory directory;
@@ -46,6 +53,7 @@ public final class SpeedMonitor {
     private final Supplier<Optional<Duration>> fsyncLatency;
     private final LongSupplier trafficRate;
     private volatile Map<String, SustainedConcern> statesByCheck = Map.of();
+    private int nextPeer;
 
     SpeedMonitor(
             NodeDirectory directory,
@@ -118,17 +126,31 @@ public final class SpeedMonitor {
             return checks;
         }
         boolean isLinkBusy = trafficRate.getAsLong() >= SpeedRequirements.MIN_BANDWIDTH;
-        for (var peer : directory.nodes()) {
-            if (peer.name().equals(self.name())) {
-                continue;
-            }
+        var peers = new ArrayList<>(directory.nodes());
+        // Start after this node, so that the servers do not all measure the same peer.
+        Collections.rotate(peers, -peers.indexOf(self));
+        peers.remove(self);
+        Collections.rotate(peers, -nextPeer);
+        nextPeer += PEERS_PER_ROUND;
+        for (var peer : peers) {
+            Predicate<SustainedConcern> isDue =
+                    state ->
+                            peers.indexOf(peer) < PEERS_PER_ROUND
+                                    || state.isChanging()
+                                    || state.raised().isPresent();
             checks.put(
                     "latency/" + peer.name(),
-                    state -> bestAttempt(() -> checkRoundTrip(peer, state)));
+                    state ->
+                            isDue.test(state)
+                                    ? bestAttempt(() -> checkRoundTrip(peer, state))
+                                    : Optional.empty());
             if (peer.role() == Role.SERVER) {
                 checks.put(
                         "bandwidth/" + peer.name(),
-                        state -> checkBandwidth(peer, state, isLinkBusy));
+                        state ->
+                                isDue.test(state)
+                                        ? checkBandwidth(peer, state, isLinkBusy)
+                                        : Optional.empty());
             }
         }
         return checks;

@@ -11,6 +11,7 @@ import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.SparseFile;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageTruncationCheck;
 import dev.belay.qemu.image.QemuImgCommand;
@@ -20,17 +21,28 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Locates and prepares a VM's disk files on this server. Each instance of the VM has its own
  * number, the epoch. All methods that access files are blocking.
  */
 public final class DiskFiles {
+    private record BlockSize(Object fileKey, long bytes, TimeMark expiry) {}
+
+    /**
+     * Looking up a block size parses all mounts, and the disk's probe file needs it every second.
+     */
+    private static volatile @Nullable BlockSize lastBlockSize;
+
     private final QemuSettings settings;
     private final DiskCopyFiles diskCopies;
 
@@ -222,7 +234,19 @@ public final class DiskFiles {
      */
     static boolean supportsDirectIoBlockSize(Path file, int blockBytes) {
         try {
-            return Files.getFileStore(file).getBlockSize() <= blockBytes;
+            var key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
+            var known = lastBlockSize;
+            if (known == null
+                    || !Objects.equals(known.fileKey(), key)
+                    || known.expiry().hasPassed()) {
+                known =
+                        new BlockSize(
+                                key,
+                                Files.getFileStore(file).getBlockSize(),
+                                TimeMark.after(Duration.ofMinutes(1)));
+                lastBlockSize = known;
+            }
+            return known.bytes() <= blockBytes;
         } catch (IOException e) {
             return false;
         }

@@ -95,6 +95,9 @@ public final class DiskSensor implements Sensor {
      * system.
      */
     private Optional<String> findMountProblem() {
+        if (!mounts.expectsMountFor(disksDir)) {
+            return Optional.empty();
+        }
         return mounts.withCurrentMounts()
                 .findMissingMount(disksDir)
                 .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));

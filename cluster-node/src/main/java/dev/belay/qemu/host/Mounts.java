@@ -78,6 +78,12 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
                         !mounted.contains(mountPoint) && !mounted.contains(realPath(mountPoint)));
     }
 
+    /** Returns whether the directory is on a file system of its own, according to /etc/fstab. */
+    public boolean expectsMountFor(Path directory) {
+        return expected.stream()
+                .anyMatch(point -> point.getNameCount() > 0 && directory.startsWith(point));
+    }
+
     /** Resolves symbolic links, as the kernel does when it lists mount points. */
     private static Path realPath(Path mountPoint) {
         try {

@@ -10,6 +10,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -43,16 +44,20 @@ public final class LinkSpeedSensor implements Sensor {
     @Override
     public List<Component> poll() {
         var traffic = trafficSinceLastPoll();
+        var active = traffic.stream().map(TcpCounters::remote).collect(Collectors.toSet());
         var components = new ArrayList<Component>();
         for (var peer : nodes.servers()) {
             if (!peer.name().equals(nodes.self())) {
+                var addresses =
+                        traffic.isEmpty() ? List.<InetAddress>of() : resolve(peer.address());
                 var sample =
-                        sample(traffic, traffic.isEmpty() ? List.of() : resolve(peer.address()));
+                        Collections.disjoint(active, addresses)
+                                ? LinkHistory.Sample.IDLE
+                                : sample(traffic, addresses);
                 log.trace("link to {}: {}", peer.name(), sample);
                 var history = histories.getOrDefault(peer.name(), LinkHistory.EMPTY).with(sample);
                 histories.put(peer.name(), history);
-                components.add(history.loss(peer.name()));
-                components.add(history.delay(peer.name()));
+                components.addAll(history.components(peer.name()));
             }
         }
         return components;
@@ -64,7 +69,9 @@ public final class LinkSpeedSensor implements Sensor {
             var current = TcpCounters.readAll();
             current.forEach((id, counters) -> {
                 var earlier = previous.get(id);
-                if (earlier != null && !counters.local().equals(counters.remote())) {
+                if (earlier != null
+                        && !counters.equals(earlier)
+                        && !counters.local().equals(counters.remote())) {
                     traffic.add(counters.since(earlier));
                 }
             });

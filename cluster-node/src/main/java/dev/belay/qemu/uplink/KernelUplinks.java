@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadFactory;
@@ -91,7 +92,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private final GatewayMonitor gatewayMonitor;
     private volatile BridgeView cachedView;
     private volatile boolean firewallChecked;
-    private volatile Runnable listener = () -> {};
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
     /**
      * Starts monitoring the uplinks.
@@ -113,13 +114,13 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                         threadFactory,
                         links -> {
                             cachedView = buildView(links);
-                            listener.run();
+                            listeners.forEach(Runnable::run);
                         });
     }
 
     private void onGatewaysChanged() {
         cachedView = buildView(cachedView.links());
-        listener.run();
+        listeners.forEach(Runnable::run);
     }
 
     /**
@@ -166,8 +167,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     @Override
-    public void setChangeListener(Runnable newListener) {
-        listener = newListener;
+    public void addChangeListener(Runnable listener) {
+        listeners.add(listener);
     }
 
     private interface LinkTask<T> {

@@ -24,6 +24,12 @@ public record UplinkSensor(Uplinks uplinks) implements Sensor {
     }
 
     @Override
+    public boolean notifyOnChange(Runnable listener) {
+        uplinks.addChangeListener(listener);
+        return true;
+    }
+
+    @Override
     public List<Component> poll() {
         return uplinks.bridges().stream()
                 .sorted()

@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -44,7 +45,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -106,6 +111,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     private volatile JournalReply.Status lastStatus =
             new JournalReply.Status(0, 0, ClusterVersion.FIRST);
 
+    private volatile Supplier<OptionalLong> quorumProgress = OptionalLong::empty;
+    private volatile BooleanSupplier isQuorumStarved = () -> false;
+    private final AtomicLong progress = new AtomicLong();
+
     private RaftJournal(
             JournalSettings settings,
             Consumer<String> onFatal,
@@ -132,6 +141,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                 onRollback)
                         .start());
         client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
+        appendNotifier.addListener(this::updateProgress);
     }
 
     /**
@@ -222,7 +232,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         if (localVoter.isPresent()) {
             if (localVoter.get().isAlive()) {
                 try {
+                    localVoter.get().setStarved(isQuorumStarved.getAsBoolean());
                     localVoter.get().poll();
+                    updateProgress();
                 } finally {
                     if (activeLocalVoter().isPresent()) {
                         client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
@@ -249,15 +261,58 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 !settings.hasDynamicVoters() || (voter.hasLocalGroup() && !voter.isResyncing()));
     }
 
+    /** Returns a number that grows with each event, generation and version. Never blocks. */
+    public long progress() {
+        return progress.get();
+    }
+
+    private void updateProgress() {
+        progress.accumulateAndGet(
+                newestOffset() + newestGeneration() + clusterVersion(), Math::max);
+    }
+
+    /**
+     * Tells a node without a local copy the voters' {@link #progress}, so that it need not poll.
+     */
+    public void setQuorumProgress(Supplier<OptionalLong> supplier) {
+        quorumProgress = supplier;
+    }
+
+    /**
+     * Sets the test for nodes that are known to be running and connected, and are worth waiting
+     * for.
+     */
+    public void setLivenessHint(Predicate<ServerName> isAlive) {
+        client.setLivenessHint(node -> isAlive.test(new ServerName(node)));
+    }
+
+    /** Sets the test for whether most voters are connected, but lack CPU time. */
+    public void setStarvationHint(BooleanSupplier hint) {
+        isQuorumStarved = hint;
+    }
+
     private void pollQuorumStatus() {
+        if (canSkipStatusPoll()) {
+            client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
+            return;
+        }
         var _ =
                 read(new Query.Status())
                         .whenComplete((reply, _) -> {
                             if (reply instanceof JournalReply.Status status) {
                                 updateStatus(status);
                             }
-                            client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
+                            client.schedule(
+                                    reply == null
+                                            ? POLL_INTERVAL.plus(client.retryDelay())
+                                            : POLL_INTERVAL,
+                                    this::pollVoterOrQuorum);
                         });
+    }
+
+    private boolean canSkipStatusPoll() {
+        return quorumProgress.get().equals(OptionalLong.of(progress()))
+                && hasQuorumContactWithin(RECENT_CONTACT_WINDOW.dividedBy(2));
     }
 
     private void updateStatus(JournalReply.Status status) {
@@ -267,6 +322,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                         status.newestOffset(),
                         status.generation(),
                         Math.max(status.version(), lastStatus.version()));
+        updateProgress();
         if (hasNewEvents) {
             appendNotifier.notifyListeners();
         }

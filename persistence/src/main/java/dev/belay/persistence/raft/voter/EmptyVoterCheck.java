@@ -160,7 +160,7 @@ public final class EmptyVoterCheck {
                                         Registration.UNREGISTERED, Completeness.NOTHING_STORED));
                     }
                     if (!result.isDone()) {
-                        client.schedule(POLL_INTERVAL, () -> query(peer));
+                        client.schedule(POLL_INTERVAL.plus(client.retryDelay()), () -> query(peer));
                     }
                 });
     }

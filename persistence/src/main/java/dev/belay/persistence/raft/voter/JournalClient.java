@@ -1,8 +1,10 @@
 package dev.belay.persistence.raft.voter;
 
+import dev.belay.os.TimeMark;
 import dev.belay.persistence.raft.codec.WireReader;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,6 +19,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.ratis.client.RaftClient;
 import org.apache.ratis.protocol.Message;
@@ -37,7 +41,11 @@ import org.jspecify.annotations.Nullable;
  * new leader. Retries are safe, because the state machine detects duplicates by request ID.
  */
 public final class JournalClient implements AutoCloseable {
-    private static final Duration MIN_RECONNECT_INTERVAL = Duration.ofMillis(200);
+    private static final long MIN_RETRY_MILLIS = 30;
+    private static final long MAX_VOTER_RETRY_MILLIS = 500;
+    private static final long MAX_RETRY_MILLIS = 3000;
+    private static final long MAX_EXPECTED_READ_MILLIS = 250;
+    private static final int READS_PER_FULL_ROUND = 10;
 
     private final RaftClient ratisClient;
     private final Optional<VoterPeer> localVoter;
@@ -53,7 +61,7 @@ public final class JournalClient implements AutoCloseable {
     private final AtomicLong callIds = new AtomicLong();
     private final Set<PendingWrite> pendingWrites = ConcurrentHashMap.newKeySet();
     private final Set<QuorumRead> pendingReads = ConcurrentHashMap.newKeySet();
-    private final Map<RaftPeerId, Long> lastReconnectNanos = new ConcurrentHashMap<>();
+    private final VoterConnections connections;
     private final ScheduledThreadPoolExecutor timer =
             new ScheduledThreadPoolExecutor(
                     1, Thread.ofPlatform().name("journal-timer").daemon().factory());
@@ -65,6 +73,10 @@ public final class JournalClient implements AutoCloseable {
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
     private volatile @Nullable RaftPeerId leader;
+    private final AtomicReference<@Nullable TimeMark> retryingSince = new AtomicReference<>();
+    private volatile Set<RaftPeerId> fastestQuorum = Set.of();
+    private volatile long lastReadMillis;
+    private final AtomicLong readCount = new AtomicLong();
 
     /** The latest term for which a voter has reported a leader. */
     private volatile long reportedLeaderTerm;
@@ -86,6 +98,9 @@ public final class JournalClient implements AutoCloseable {
                         .setProperties(RatisConfig.clientProperties(settings))
                         .setRetryPolicy(RetryPolicies.noRetry())
                         .build();
+        connections =
+                new VoterConnections(
+                        ratisClient.getClientRpc(), settings.attemptTimeout(), this::schedule);
     }
 
     /**
@@ -415,16 +430,16 @@ public final class JournalClient implements AutoCloseable {
                         .setMessage(Message.valueOf(content))
                         .setType(RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX))
                         .build();
-        var reply = ratisClient.getClientRpc().sendRequestAsyncUnordered(request);
-        var _ =
-                reply.whenComplete((_, failure) -> {
-                    // Do not reconnect after a "no journal yet" error, which shows that the
-                    // connection works.
-                    if (failure != null && !EmptyVoterCheck.isNoJournalError(failure)) {
-                        execute(() -> reconnect(voter, failure));
-                    }
-                });
-        return reply.thenApply(JournalClient::decodeResponse);
+        return connections.send(request).thenApply(JournalClient::decodeResponse);
+    }
+
+    /** Sets the test for nodes that are known to be running and connected. */
+    public void setLivenessHint(Predicate<String> isNodeAlive) {
+        connections.setLivenessHint(isNodeAlive);
+    }
+
+    boolean isAlive(RaftPeerId voter) {
+        return connections.isAlive(voter);
     }
 
     private static VoterResponse decodeResponse(RaftClientReply reply) {
@@ -435,25 +450,38 @@ public final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Replaces a connection that has failed or timed out. The new connection is available
-     * immediately, but this method blocks until the old connection is closed, which takes seconds
-     * if the voter is unresponsive. All requests on the old connection fail.
+     * Returns the quorum that answered fastest, and sometimes all voters to keep their connections
+     * ready.
      */
-    private void reconnect(RaftPeerId voter, Throwable cause) {
-        long now = System.nanoTime();
-        var previousNanos = lastReconnectNanos.get(voter);
-        boolean isDue =
-                previousNanos == null || now - previousNanos > MIN_RECONNECT_INTERVAL.toNanos();
-        boolean wonRace =
-                previousNanos == null
-                        ? lastReconnectNanos.putIfAbsent(voter, now) == null
-                        : isDue && lastReconnectNanos.replace(voter, previousNanos, now);
-        if (isDue && wonRace) {
-            ratisClient.getClientRpc().handleException(voter, cause, true);
-        }
+    Collection<RaftPeerId> votersToAskFirst() {
+        var quorum = fastestQuorum;
+        return quorum.isEmpty() || readCount.incrementAndGet() % READS_PER_FULL_ROUND == 0
+                ? votersToContact
+                : quorum;
+    }
+
+    void recordFastestQuorum(Set<RaftPeerId> voters, Duration readDuration) {
+        fastestQuorum = Set.copyOf(voters);
+        lastReadMillis = Math.min(readDuration.toMillis(), MAX_EXPECTED_READ_MILLIS);
+    }
+
+    /** Returns how long a read can be expected to take. */
+    Duration lastReadDuration() {
+        return Duration.ofMillis(lastReadMillis);
+    }
+
+    /** Grows while no request succeeds, so that slow voters are not flooded with retries. */
+    public Duration retryDelay() {
+        var since = retryingSince.compareAndExchange(null, TimeMark.now());
+        return Duration.ofMillis(
+                Math.clamp(
+                        since == null ? 0 : since.elapsed().toMillis() / 10,
+                        MIN_RETRY_MILLIS,
+                        localVoter.isPresent() ? MAX_VOTER_RETRY_MILLIS : MAX_RETRY_MILLIS));
     }
 
     void recordQuorumContact() {
+        retryingSince.set(null);
         lastQuorumContactNanos = System.nanoTime();
     }
 

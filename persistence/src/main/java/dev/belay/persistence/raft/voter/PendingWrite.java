@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  * to several voters at once. All successful responses are identical, so the first is used.
  */
 final class PendingWrite {
-    private static final Duration RETRY_DELAY = Duration.ofMillis(30);
 
     private final JournalClient client;
     private final byte[] request;
@@ -115,7 +114,7 @@ final class PendingWrite {
                             attempt,
                             client.chooseTargetAfterRefusal(from),
                             new IOException(reason),
-                            RETRY_DELAY);
+                            client.retryDelay());
             case VoterResponse.Read _,
                     VoterResponse.LocalRead _,
                     VoterResponse.LogState _,
@@ -124,13 +123,13 @@ final class PendingWrite {
                             attempt,
                             from,
                             new IOException("Unexpected response to a write"),
-                            RETRY_DELAY);
+                            client.retryDelay());
             case null ->
                     retryWithNextVoter(
                             attempt,
                             from,
                             failure != null ? failure : new IOException("No response"),
-                            RETRY_DELAY);
+                            client.retryDelay());
         }
     }
 

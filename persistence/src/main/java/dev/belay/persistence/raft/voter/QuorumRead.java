@@ -1,6 +1,8 @@
 package dev.belay.persistence.raft.voter;
 
+import dev.belay.os.TimeMark;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -10,7 +12,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Performs one linearizable read by querying all voters in parallel. The read succeeds when one
+ * Performs one linearizable read by querying the voters in parallel. The read succeeds when one
  * voter has responded as the leader of some term, and a majority has responded with that term or an
  * older term. A newer leader would have needed a vote from that majority. The responses thus prove
  * that no newer leader had acknowledged a write when the read began. The proof relies on neither
@@ -29,8 +31,10 @@ import org.jspecify.annotations.Nullable;
 final class QuorumRead {
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(500);
 
-    private static final Duration RETRY_DELAY = Duration.ofMillis(30);
+    /** How long the voters that confirmed the previous read get at least, before all are asked. */
+    private static final Duration HEAD_START = Duration.ofMillis(15);
 
+    private final TimeMark startedAt = TimeMark.now();
     private final JournalClient client;
     private final byte[] query;
     private final Duration timeout;
@@ -42,6 +46,8 @@ final class QuorumRead {
 
     private final Map<RaftPeerId, Integer> attemptCounts = new HashMap<>();
     private @Nullable Throwable lastFailure;
+
+    private volatile boolean isHeadStartOver;
 
     QuorumRead(JournalClient client, byte[] query, Duration timeout) {
         this.client = client;
@@ -60,7 +66,17 @@ final class QuorumRead {
 
     void start() {
         schedule(timeout, this::onTimeout);
-        client.votersToContact().forEach(voter -> client.execute(() -> sendQuery(voter)));
+        schedule(HEAD_START.plus(client.lastReadDuration().multipliedBy(2)), this::queryAll);
+        query(client.votersToAskFirst());
+    }
+
+    private void queryAll() {
+        isHeadStartOver = true;
+        query(client.votersToContact());
+    }
+
+    private void query(Collection<RaftPeerId> voters) {
+        voters.forEach(voter -> client.execute(() -> queryUnlessSuperseded(voter, 0)));
     }
 
     /**
@@ -101,7 +117,13 @@ final class QuorumRead {
         synchronized (this) {
             attempt = attemptCounts.merge(voter, 1, Integer::sum);
         }
-        schedule(ATTEMPT_TIMEOUT, () -> queryUnlessSuperseded(voter, attempt));
+        schedule(
+                ATTEMPT_TIMEOUT,
+                () -> {
+                    if (!client.isAlive(voter)) {
+                        queryUnlessSuperseded(voter, attempt);
+                    }
+                });
         client.queryVoter(voter, query)
                 .whenComplete((response, failure) -> {
                     if (failure != null) {
@@ -109,7 +131,11 @@ final class QuorumRead {
                     } else {
                         onResponse(voter, response);
                     }
-                    schedule(RETRY_DELAY, () -> queryUnlessSuperseded(voter, attempt));
+                    if (!confirmedResponse.isDone()) {
+                        schedule(
+                                client.retryDelay().plus(client.lastReadDuration()),
+                                () -> queryUnlessSuperseded(voter, attempt));
+                    }
                 });
     }
 
@@ -135,11 +161,14 @@ final class QuorumRead {
         synchronized (this) {
             latestResponses.put(voter, response);
             leaderResponse = findConfirmedLeader();
+            if (leaderResponse.isPresent() && !confirmedResponse.isDone()) {
+                client.recordFastestQuorum(latestResponses.keySet(), startedAt.elapsed());
+            }
         }
         if (leaderResponse.isPresent()) {
             client.recordQuorumContact();
             confirmedResponse.complete(leaderResponse.get());
-        } else if (response.leaderTerm() > 0) {
+        } else if (response.leaderTerm() > 0 && isHeadStartOver) {
             queryNewVoters(response.configuration());
         }
     }

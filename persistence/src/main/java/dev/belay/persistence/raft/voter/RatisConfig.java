@@ -83,7 +83,7 @@ public final class RatisConfig {
     static RaftProperties clientProperties(JournalSettings settings) {
         var properties = new RaftProperties();
         RaftClientConfigKeys.Rpc.setRequestTimeout(
-                properties, toTimeDuration(settings.attemptTimeout()));
+                properties, toTimeDuration(settings.requestTimeout()));
         GrpcConfigKeys.setMessageSizeMax(properties, SizeInBytes.valueOf(2L * MAX_COMMAND_BYTES));
         return properties;
     }

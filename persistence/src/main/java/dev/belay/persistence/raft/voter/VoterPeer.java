@@ -373,6 +373,20 @@ public final class VoterPeer implements AutoCloseable {
         }
     }
 
+    /** Extends the election timeout, or restores it. */
+    public void setStarved(boolean isStarved) {
+        try {
+            if (hasLocalGroup) {
+                ElectionTimeout.apply(
+                        server().getDivision(RatisConfig.groupId(settings)).properties(),
+                        settings.electionTimeoutMax(),
+                        isStarved);
+            }
+        } catch (IOException _) {
+            // The Raft group is closed, which isAlive() reports.
+        }
+    }
+
     /** Runs the voter's health checks. Call this periodically, from one thread at a time. */
     public void poll() {
         var currentMonitor = monitor;
