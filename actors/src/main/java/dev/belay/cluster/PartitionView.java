@@ -19,8 +19,7 @@ import scala.jdk.javaapi.CollectionConverters;
  * VMs, because each can still reach the quorum. Until the link is repaired, the two nodes interact
  * only through other nodes and the journal.
  *
- * <p>This class requires every node to monitor all others. The {@code monitored-by-nr-of-members}
- * setting ensures that.
+ * <p>This class requires every node to monitor all others. {@code MemberMonitor} ensures that.
  */
 public final class PartitionView {
     private final UniqueAddress self;

@@ -19,7 +19,7 @@ public interface Uplinks {
     Uplink inspect(String bridge);
 
     /**
-     * Sets the single listener that is called, on any thread, whenever an uplink may have changed.
+     * Adds a listener that is called, on any thread, whenever an uplink may have changed.
      */
     void addChangeListener(Runnable listener);
 

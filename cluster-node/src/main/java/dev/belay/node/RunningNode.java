@@ -183,7 +183,8 @@ public final class RunningNode {
         leaseAuthority.setLocalAuthority(journal);
         leaseAuthority.setStarvationHint(beacons::isQuorumStarved);
         journal.setStarvationHint(beacons::isQuorumStarved);
-        livenessPort.setLeaseAuthority(journal);
+        // During a long election, every server asks every voter, and those reads would prolong it.
+livenessPort.setLeaseAuthority((server, incarnation) -> journal.hasLeader() ? journal.renew(server, incarnation) : CompletableFuture.failedFuture(new IOException("no Raft leader")));
         livenessPort.setApiOpenToAll(endpoint.isExposedWithoutToken());
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
         var node =

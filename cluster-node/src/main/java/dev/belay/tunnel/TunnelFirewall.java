@@ -163,7 +163,7 @@ public final class TunnelFirewall {
             iifname { "lo", "%2$s" } accept
             tcp dport { %7$s } accept
             tcp dport { %3$s } drop
-                    udp dport { %3$s } drop
+            udp dport { %3$s } drop
             udp dport %4$d drop
             ip daddr %5$s tcp dport %6$s tcp flags & (syn | ack) == syn drop
           }
@@ -172,8 +172,8 @@ public final class TunnelFirewall {
             meta skuid 0 accept
             oifname { "lo", "%2$s" } tcp dport { %3$s } reject with tcp reset
             oifname { "lo", "%2$s" } meta skuid != 0 udp dport %4$d drop
-                    oifname { "lo", "%2$s" } meta skuid != 0 udp dport { %3$s } drop
-                    meta skuid %8$s tcp dport %6$s accept
+            oifname { "lo", "%2$s" } meta skuid != 0 udp dport { %3$s } drop
+            meta skuid %8$s tcp dport %6$s accept
             oifname "%2$s" tcp dport %6$s tcp flags & (syn | ack) == syn reject with tcp reset
             ip daddr %5$s tcp dport %6$s tcp flags & (syn | ack) == syn reject with tcp reset
           }
