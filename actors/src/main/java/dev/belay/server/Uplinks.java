@@ -18,9 +18,7 @@ public interface Uplinks {
 
     Uplink inspect(String bridge);
 
-    /**
-     * Adds a listener that is called, on any thread, whenever an uplink may have changed.
-     */
+    /** Adds a listener that is called, on any thread, whenever an uplink may have changed. */
     void addChangeListener(Runnable listener);
 
     /**

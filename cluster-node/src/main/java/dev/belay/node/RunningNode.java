@@ -184,7 +184,10 @@ public final class RunningNode {
         leaseAuthority.setStarvationHint(beacons::isQuorumStarved);
         journal.setStarvationHint(beacons::isQuorumStarved);
         // During a long election, every server asks every voter, and those reads would prolong it.
-livenessPort.setLeaseAuthority((server, incarnation) -> journal.hasLeader() ? journal.renew(server, incarnation) : CompletableFuture.failedFuture(new IOException("no Raft leader")));
+        livenessPort.setLeaseAuthority((server, incarnation) ->
+                journal.hasLeader()
+                        ? journal.renew(server, incarnation)
+                        : CompletableFuture.failedFuture(new IOException("no Raft leader")));
         livenessPort.setApiOpenToAll(endpoint.isExposedWithoutToken());
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
         var node =

@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * server (safety rule 8).
  */
 final class QuorumRead {
-    private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(500); private static final Duration FOLLOWER_RETRY_DELAY = Duration.ofMillis(400);
+    private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(500);
+    private static final Duration FOLLOWER_RETRY_DELAY = Duration.ofMillis(400);
 
     /** How long the voters that confirmed the previous read get at least, before all are asked. */
     private static final Duration HEAD_START = Duration.ofMillis(15);
@@ -139,11 +140,18 @@ final class QuorumRead {
                 });
     }
 
-    /** A follower's response stays valid, so asking it again only serves to find the next leader. Rapid retries from all nodes would delay that leader's election (safety rule 12). */
-private Duration retryDelay(RaftPeerId voter, boolean hasFailed) {
- var delay = client.retryDelay().plus(client.lastReadDuration()); return hasFailed || voter.equals(client.leader()) ? delay : delay.plus(FOLLOWER_RETRY_DELAY).plus(startedAt.elapsed()); }
+    /**
+     * A follower's response stays valid, so asking it again only serves to find the next leader.
+     * Rapid retries from all nodes would delay that leader's election (safety rule 12).
+     */
+    private Duration retryDelay(RaftPeerId voter, boolean hasFailed) {
+        var delay = client.retryDelay().plus(client.lastReadDuration());
+        return hasFailed || voter.equals(client.leader())
+                ? delay
+                : delay.plus(FOLLOWER_RETRY_DELAY).plus(startedAt.elapsed());
+    }
 
-/**
+    /**
      * Queries a voter, unless an attempt after {@code lastAttempt} has already started. Pass 0 for
      * a voter that has not been queried yet.
      */
