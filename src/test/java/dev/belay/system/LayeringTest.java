@@ -204,7 +204,7 @@ class LayeringTest {
 
     @Test
     void clusterModelAndRaftPackagesDependOnlyOnLowerLayers() {
-        assertLayers("dev.belay.cluster", "liveness", "lease version", ".");
+        assertLayers("dev.belay.cluster", "liveness", "beacon lease version", ".");
         assertLayers("dev.belay.model", "spec", ".");
         assertLayers("dev.belay.persistence.raft", ".", "voter", "store", "codec");
     }
