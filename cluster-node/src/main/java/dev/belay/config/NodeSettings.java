@@ -38,6 +38,7 @@ import java.util.stream.Stream;
 public final class NodeSettings {
     private static final int MIB = 1024 * 1024;
     private static final String SHARD_RETRY_KEY = "pekko.cluster.sharding.retry-interval";
+    private static final String GOSSIP_KEY = "pekko.cluster.gossip-interval";
 
     private final ConfigFile file;
     private final Config config;
@@ -347,8 +348,9 @@ public final class NodeSettings {
                                 "pekko.cluster.app-version",
                                 BuildVersion.current().toAppVersion(),
                                 SHARD_RETRY_KEY,
-                                config.getDuration(SHARD_RETRY_KEY)
-                                        .multipliedBy(self().voter() ? 1 : 5),
+                                intervalForOwnRole(SHARD_RETRY_KEY),
+                                GOSSIP_KEY,
+                                intervalForOwnRole(GOSSIP_KEY),
                                 "pekko.cluster.roles",
                                 roles))
                 .withFallback(
@@ -357,6 +359,11 @@ public final class NodeSettings {
                                 ConfigValueFactory.fromIterable(List.of())))
                 .withFallback(ConfigFactory.defaultReference())
                 .resolve();
+    }
+
+    /** A cluster has at most five voters, but its other nodes are many enough to flood them. */
+    private Duration intervalForOwnRole(String key) {
+        return config.getDuration(key).multipliedBy(self().voter() ? 1 : 5);
     }
 
     /** The prober is installed beside the watchdog. */

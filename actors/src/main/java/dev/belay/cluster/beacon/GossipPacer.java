@@ -2,38 +2,30 @@ package dev.belay.cluster.beacon;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.Map;
 import org.apache.pekko.actor.AbstractActor;
 import org.apache.pekko.actor.AbstractActorWithTimers;
-import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.Props;
 import org.apache.pekko.cluster.Cluster;
 import org.apache.pekko.cluster.ClusterEvent;
 import org.apache.pekko.cluster.InternalClusterAction;
+import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.sbr.SplitBrainResolver;
 
 /**
  * Speeds up Pekko's gossip, leader and split brain resolver while the membership changes. Their own
  * timers can therefore be slow enough for an idle cluster.
- *
- * <p>Changes travel through the leader, which takes two messages per member. Random gossip needs
- * several times as many.
  */
 final class GossipPacer extends AbstractActorWithTimers {
     static final String CLUSTER_DAEMON = "/system/cluster/core/daemon";
 
     private static final Duration INTERVAL = Duration.ofMillis(100);
 
-    private static final int TICKS_BETWEEN_RESENDS = 10;
-
     private record Tick() {}
 
     private final Cluster cluster = Cluster.get(getContext().getSystem());
-    private final Map<Address, Long> lastSentAt = new HashMap<>();
-    private long ticks;
+    private final GossipSchedule schedule = new GossipSchedule();
 
     static void start(ExtendedActorSystem system) {
         system.systemActorOf(
@@ -59,10 +51,11 @@ final class GossipPacer extends AbstractActorWithTimers {
     }
 
     private void onEvent(ClusterEvent.ClusterDomainEvent event) {
-
         if (event instanceof ClusterEvent.MemberEvent
                 && !(event instanceof ClusterEvent.MemberJoined)) {
-            lastSentAt.clear();
+            schedule.onMemberChanged();
+        } else if (event instanceof ClusterEvent.ReachabilityChanged) {
+            schedule.onReachabilityChanged();
         }
         scheduleTick();
     }
@@ -75,41 +68,44 @@ final class GossipPacer extends AbstractActorWithTimers {
 
     private void tick() {
         var state = cluster.state();
+        var self = describe(cluster.selfMember(), state);
         boolean isChanging = state.unreachable().nonEmpty();
-        var uninformed = new ArrayList<Address>();
+        boolean awaitsDowning = false;
+        var uninformed = new ArrayList<GossipSchedule.Node>();
         for (var member : state.getMembers()) {
-            isChanging |= !member.status().equals(MemberStatus.up());
+            isChanging |= !isUp(member);
+            awaitsDowning |= isUp(member) && state.unreachable().contains(member);
+            var peer = describe(member, state);
             if (!state.seenBy().contains(member.address())
-                    && cluster.failureDetector().isAvailable(member.address())) {
-                uninformed.add(member.address());
+                    && cluster.failureDetector().isAvailable(member.address())
+                    && GossipSchedule.isResponsible(self, peer)) {
+                uninformed.add(peer);
             }
         }
-        lastSentAt.keySet().retainAll(uninformed);
-        if (!isChanging && uninformed.isEmpty()) {
-            return;
+        for (var recipient : schedule.nextRecipients(self, uninformed, awaitsDowning)) {
+            send(CLUSTER_DAEMON, new InternalClusterAction.SendGossipTo(recipient));
         }
-        ticks++;
-        uninformed.stream()
-                .filter(member ->
-                        state.leader().contains(member)
-                                || state.leader().contains(cluster.selfAddress()))
-                .forEach(this::gossipTo);
-        if (!uninformed.isEmpty() && ticks % TICKS_BETWEEN_RESENDS == 0) {
-            // The leader may be out of reach.
-            send(CLUSTER_DAEMON, InternalClusterAction.GossipTick$.MODULE$);
+        // Only the leader acts on these ticks, and a node that has been downed.
+        boolean mustAct = isChanging && (self.isLeader() || !isUp(cluster.selfMember()));
+        if (mustAct) {
+            send(CLUSTER_DAEMON, InternalClusterAction.LeaderActionsTick$.MODULE$);
+            send(CLUSTER_DAEMON + "/downingProvider", SplitBrainResolver.Tick$.MODULE$);
         }
-
-        send(CLUSTER_DAEMON, InternalClusterAction.LeaderActionsTick$.MODULE$);
-        send(CLUSTER_DAEMON + "/downingProvider", SplitBrainResolver.Tick$.MODULE$);
-        scheduleTick();
+        if (mustAct || !uninformed.isEmpty()) {
+            scheduleTick();
+        }
     }
 
-    private void gossipTo(Address member) {
-        var sentAt = lastSentAt.get(member);
-        if (sentAt == null || ticks - sentAt >= TICKS_BETWEEN_RESENDS) {
-            lastSentAt.put(member, ticks);
-            send(CLUSTER_DAEMON, new InternalClusterAction.SendGossipTo(member));
-        }
+    private static boolean isUp(Member member) {
+        return member.status().equals(MemberStatus.up());
+    }
+
+    private static GossipSchedule.Node describe(
+            Member member, ClusterEvent.CurrentClusterState state) {
+        return new GossipSchedule.Node(
+                member.address(),
+                state.leader().contains(member.address()),
+                member.hasRole("voter"));
     }
 
     private void send(String path, Object message) {
