@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -21,6 +22,7 @@ final class ClusterSizeBenchmark {
     /** Lets the JIT compiler finish most of its work. */
     private static final Duration WARM_UP = Duration.ofSeconds(60);
 
+    private static final Duration ELECTION_WINDOW = Duration.ofSeconds(6);
     private static final int COMMAND_RUNS = 5;
     private static final int SERVERS_LOST_AT_ONCE = 3;
 
@@ -95,6 +97,9 @@ final class ClusterSizeBenchmark {
                     Stream.generate(() -> failoverMillis(testbed, 1))
                             .limit(plan.failovers())
                             .toList());
+            if (plan.checkout().equals(ownCheckout())) {
+                measureLeaderLoss(testbed);
+            }
             if (plan.endurance().isPresent()) {
                 measureOutages(testbed);
             }
@@ -122,8 +127,7 @@ final class ClusterSizeBenchmark {
     }
 
     /** Returns a supplier of each counter's growth per second from now on. */
-    private static Supplier<List<Double>> startMeter(
-            List<Long> pids, Function<Long, Double> counter) {
+    static Supplier<List<Double>> startMeter(List<Long> pids, Function<Long, Double> counter) {
         var startedAt = TimeMark.now();
         var initial = pids.stream().map(counter).toList();
         return () ->
@@ -167,22 +171,56 @@ final class ClusterSizeBenchmark {
     /** Cuts the power of the VM's server, and of the last servers, which do not vote. */
     private double failoverMillis(RestartTestbed testbed, int serverCount) {
         var lab = testbed.lab();
-        lab.powerOnAll();
-        lab.awaitReady(options.startupTimeout());
-        testbed.awaitStable();
+        restore(testbed);
         var qemu = testbed.qemu();
         var victims =
                 Stream.concat(Stream.of(qemu.node()), lab.servers().reversed().stream())
                         .distinct()
                         .limit(serverCount)
                         .toList();
-        var cuts = victims.stream().map(lab::cutPower).toList();
+        var cuts =
+                victims.stream()
+                        .gather(Gatherers.mapConcurrent(serverCount, lab::cutPower))
+                        .sorted()
+                        .toList();
         progress.report(
                 "cut the power of %s within %d ms"
                         .formatted(
                                 victims,
                                 Duration.between(cuts.getFirst(), cuts.getLast()).toMillis()));
         return testbed.millisUntilReplaced(qemu, cuts.getFirst());
+    }
+
+    private void restore(RestartTestbed testbed) {
+        testbed.lab().powerOnAll();
+        testbed.lab().awaitReady(options.startupTimeout());
+        testbed.awaitStable();
+    }
+
+    /** The election must end before the other servers' leases do (safety rule 12). */
+    private void measureLeaderLoss(RestartTestbed testbed) {
+        var lab = testbed.lab();
+        restore(testbed);
+        long expiriesBefore = countLeaseExpiries(lab);
+        long firstEvent = HealthyClusterBenchmark.nextEventOffset(lab);
+        lab.cutPower(testbed.raftLeader());
+        // Polling any sooner would compete with the election.
+        RestartTestbed.sleep(ELECTION_WINDOW);
+        testbed.await(
+                "the former leader to be fenced",
+                () -> HealthyClusterBenchmark.countEvents(lab, firstEvent, "ServerFenced") > 0);
+        add(
+                "leases that expire when the Raft leader loses power",
+                "leases",
+                countLeaseExpiries(lab) - expiriesBefore);
+    }
+
+    private static long countLeaseExpiries(Lab lab) {
+        return lab.nodes().stream()
+                .flatMap(node ->
+                        HealthyClusterBenchmark.readFile(lab.logFile(node).toString()).lines())
+                .filter(line -> line.endsWith("after it had expired"))
+                .count();
     }
 
     private void measureOutages(RestartTestbed testbed) {

@@ -23,31 +23,28 @@ final class HealthyClusterBenchmark {
     private HealthyClusterBenchmark() {}
 
     static List<Metric> measureIdle(Benchmark.Plan plan) {
-        var memoryMib = new ArrayList<Double>();
-        var cpuPercent = new ArrayList<Double>();
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
             testbed.createVm();
             testbed.awaitStable();
             RestartTestbed.sleep(SETTLE_TIME);
             var jvmPids = jvmPids(testbed.lab());
-            var initialCpuSeconds =
-                    jvmPids.stream().map(HealthyClusterBenchmark::cpuSeconds).toList();
+            var cpuPercent = ClusterSizeBenchmark.startMeter(jvmPids, pid -> 100 * cpuSeconds(pid));
             plan.progress()
                     .report("measuring idle nodes for " + SAMPLE_DURATION.toSeconds() + " s");
-            var startNanos = System.nanoTime();
             RestartTestbed.sleep(SAMPLE_DURATION);
-            var elapsedSeconds = (System.nanoTime() - startNanos) / 1e9;
-            for (int i = 0; i < jvmPids.size(); i++) {
-                cpuPercent.add(
-                        100
-                                * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i))
-                                / elapsedSeconds);
-                memoryMib.add(residentMib(jvmPids.get(i)));
-            }
+            var memoryMib = jvmPids.stream().map(HealthyClusterBenchmark::residentMib).toList();
+            return List.of(
+                    Metric.of(
+                            "a node at rest: memory (RSS), one value a node",
+                            "MiB",
+                            memoryMib,
+                            200),
+                    Metric.of(
+                            "a node at rest: share of a core, one value a node",
+                            "%",
+                            cpuPercent.get(),
+                            2));
         }
-        return List.of(
-                Metric.of("a node at rest: memory (RSS), one value a node", "MiB", memoryMib, 200),
-                Metric.of("a node at rest: share of a core, one value a node", "%", cpuPercent, 2));
     }
 
     private static List<Long> jvmPids(Lab lab) {

@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
             "Only the hypervisor is simulated, so no guests boot. Up to 200 VMs are running and the rest",
             "are stopped. The target is at most linear growth.",
             "Takes about ten minutes. Run it on an idle machine. Does not require root.",
-            "With --servers, measures clusters of real nodes instead. That requires root, and takes about a minute per server."
+            "With --servers, measures clusters of real nodes instead. That requires root, and takes 3 to 10 minutes per size."
         })
 final class ScaleBench implements Callable<Integer> {
     private static final int MAX_VMS = 5000;
