@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toUnmodifiableSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import org.apache.pekko.cluster.Reachability;
 import org.apache.pekko.cluster.UniqueAddress;
 import scala.jdk.javaapi.CollectionConverters;
@@ -24,6 +25,7 @@ import scala.jdk.javaapi.CollectionConverters;
 public final class PartitionView {
     private final UniqueAddress self;
     private final Set<UniqueAddress> members;
+    private final BiPredicate<UniqueAddress, UniqueAddress> hasReported;
     private final boolean isLocalSideMajority;
     private final Set<UniqueAddress> localSide;
 
@@ -36,7 +38,22 @@ public final class PartitionView {
             Set<UniqueAddress> members,
             Set<UniqueAddress> voters,
             Reachability reachability) {
+        this(self, members, voters, reachability, (_, _) -> false);
+    }
+
+    /**
+     * Creates a view that is ahead of the gossip.
+     *
+     * @param hasReported whether an observer has said that it cannot reach a subject
+     */
+    public PartitionView(
+            UniqueAddress self,
+            Set<UniqueAddress> members,
+            Set<UniqueAddress> voters,
+            Reachability reachability,
+            BiPredicate<UniqueAddress, UniqueAddress> hasReported) {
         this.self = self;
+        this.hasReported = hasReported;
         this.members = Set.copyOf(members);
         CollectionConverters.asJava(reachability.observersGroupedByUnreachable())
                 .forEach((subject, observers) ->
@@ -85,6 +102,7 @@ public final class PartitionView {
     }
 
     private boolean cannotReach(UniqueAddress observer, UniqueAddress subject) {
-        return observersByUnreachableNode.getOrDefault(subject, Set.of()).contains(observer);
+        return observersByUnreachableNode.getOrDefault(subject, Set.of()).contains(observer)
+                || hasReported.test(observer, subject);
     }
 }

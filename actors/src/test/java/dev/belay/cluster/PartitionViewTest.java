@@ -53,6 +53,23 @@ class PartitionViewTest {
         assertThat(view.isReachedByMajoritySide(BRAVO)).isTrue();
     }
 
+    @Test
+    void countsReportsThatGossipHasNotDeliveredYet() {
+        var gossip = unreachable(WITNESS, ALPHA);
+        assertThat(
+                        new PartitionView(WITNESS, VOTERS, VOTERS, gossip)
+                                .isReachedByMajoritySide(ALPHA))
+                .isTrue();
+        var view =
+                new PartitionView(
+                        WITNESS,
+                        VOTERS,
+                        VOTERS,
+                        gossip,
+                        (observer, subject) -> observer.equals(BRAVO) && subject.equals(ALPHA));
+        assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
+    }
+
     /** Alpha reported bravo as unreachable just before alpha itself was isolated. */
     @Test
     void ignoresObservationsMadeByIsolatedNode() {

@@ -52,6 +52,7 @@ final class ClusterJoiner {
     private final MemberFinder finder;
     private final Duration discoveryTimeout;
     private final BooleanSupplier hasQuorum;
+    private final BooleanSupplier isStarved;
     private final Runnable restartProcess;
     private UUID bootRecordId = UUID.randomUUID();
 
@@ -66,7 +67,7 @@ final class ClusterJoiner {
     /**
      * Creates the joiner.
      *
-     * @param hasQuorum whether there is a quorum, and enough CPU time to expect timely gossip
+     * @param isStarved whether this node or most voters lack CPU time
      * @param restartProcess exits this process immediately, so that the process supervisor restarts
      *     it
      */
@@ -77,6 +78,7 @@ final class ClusterJoiner {
             MemberFinder finder,
             Duration discoveryTimeout,
             BooleanSupplier hasQuorum,
+            BooleanSupplier isStarved,
             Runnable restartProcess) {
         this.system = system;
         this.cluster = Cluster.get(system);
@@ -85,6 +87,7 @@ final class ClusterJoiner {
         this.finder = finder;
         this.discoveryTimeout = discoveryTimeout;
         this.hasQuorum = hasQuorum;
+        this.isStarved = isStarved;
         this.restartProcess = restartProcess;
     }
 
@@ -289,6 +292,9 @@ final class ClusterJoiner {
     }
 
     private boolean restartIfExcluded(ExclusionDetector detector) {
+        if (isStarved.getAsBoolean()) {
+            detector.onStarvation(Duration.ofNanos(System.nanoTime()));
+        }
         boolean isExcluded =
                 detector.updateAndCheckExcluded(
                         votingMembers(),
@@ -310,7 +316,6 @@ final class ClusterJoiner {
      * nodes.
      */
     private List<ExclusionDetector.VotingMember> votingMembers() {
-
         var state = cluster.state();
         var self = cluster.selfMember().uniqueAddress();
         var reachability = org.apache.pekko.cluster.Cluster.get(system).readView().reachability();

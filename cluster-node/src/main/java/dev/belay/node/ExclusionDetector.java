@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 final class ExclusionDetector {
     static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
 
+    /** Starved nodes gossip slowly, but an excluded one must still restart eventually. */
+    static final Duration MAX_STARVATION = Duration.ofMinutes(10);
+
     /**
      * A Raft voter in this node's list of Pekko members.
      *
@@ -31,6 +34,14 @@ final class ExclusionDetector {
     }
 
     private @Nullable Duration inMinoritySince;
+    private Duration timeoutStartedAt = Duration.ZERO;
+
+    /** Restarts the timeout, because this node or most voters lack CPU time. */
+    void onStarvation(Duration now) {
+        if (inMinoritySince != null && now.minus(inMinoritySince).compareTo(MAX_STARVATION) <= 0) {
+            timeoutStartedAt = now;
+        }
+    }
 
     /**
      * Records an observation, and returns whether this node has been in a minority for too long.
@@ -52,11 +63,12 @@ final class ExclusionDetector {
         }
         if (inMinoritySince == null) {
             inMinoritySince = now;
+            timeoutStartedAt = now;
         }
         // Voters that are still starting cannot have formed another cluster.
         boolean mayBeSlow =
                 2 * (countVotersInCluster(members) + startingVoters.getAsLong()) > voterCount;
-        return now.minus(inMinoritySince)
+        return now.minus(timeoutStartedAt)
                         .compareTo(mayBeSlow ? ServerLiveness.REJOIN_TIMEOUT : JOIN_TIMEOUT)
                 > 0;
     }

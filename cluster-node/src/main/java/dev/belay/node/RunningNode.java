@@ -140,12 +140,12 @@ public final class RunningNode {
         links.start();
         // Encryption must be set up before anything is sent to other nodes.
         var tunnel = LocalTunnel.start(settings, links.smallestMtu());
+        var beacons = new Beacons(settings.nodeDirectory(), settings.livenessPorts().node());
         // Renew the lease through other nodes until the local journal is up. The journal starts so
         // slowly that the lease could otherwise expire.
         var leaseAuthority =
                 new FallbackLeaseAuthority(
-                        settings.nodeDirectory(), settings.livenessPorts().node());
-        var beacons = new Beacons(settings.nodeDirectory(), settings.livenessPorts().node());
+                        settings.nodeDirectory(), settings.livenessPorts().node(), beacons);
         var serverServices =
                 settings.self().role() == Role.SERVER
                         ? Optional.of(
@@ -178,11 +178,8 @@ public final class RunningNode {
         // Install this handler after the journal has started. Otherwise Ratis would replace it with
         // a handler that ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
-        journal.setQuorumProgress(beacons::logProgress);
-        journal.setLivenessHint(beacons::isAlive);
+        journal.setPeerHints(beacons);
         leaseAuthority.setLocalAuthority(journal);
-        leaseAuthority.setStarvationHint(beacons::isQuorumStarved);
-        journal.setStarvationHint(beacons::isQuorumStarved);
         // During a long election, every server asks every voter, and those reads would prolong it.
         livenessPort.setLeaseAuthority((server, incarnation) ->
                 journal.hasLeader()
@@ -497,10 +494,10 @@ public final class RunningNode {
                         new MemberFinder(
                                 settings.nodeDirectory(), beacons, settings.livenessPorts().node()),
                         settings.duration("cluster.look-before-founding"),
+                        journal::hasQuorumContact,
                         () ->
-                                journal.hasQuorumContact()
-                                        && !beacons.isQuorumStarved()
-                                        && !beacons.isStarved(settings.self().name()),
+                                beacons.isQuorumStarved()
+                                        || beacons.isStarved(settings.self().name()),
                         restart);
         summary.include(
                 MemberMonitor.start(

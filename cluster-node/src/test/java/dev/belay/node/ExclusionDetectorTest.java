@@ -114,4 +114,14 @@ class ExclusionDetectorTest {
         assertThat(detector.updateAndCheckExcluded(alone, () -> 1, 3, true, Duration.ofMinutes(3)))
                 .isTrue();
     }
+
+    @Test
+    void starvationPostponesTheRestartForALimitedTime() {
+        var now = Duration.ZERO;
+        while (!isExcluded(1, true, now) && now.toHours() == 0) {
+            now = now.plusSeconds(1);
+            detector.onStarvation(now);
+        }
+        assertThat(now).isEqualTo(ExclusionDetector.MAX_STARVATION.plus(AFTER_TIMEOUT));
+    }
 }

@@ -30,6 +30,9 @@ class TunnelFirewallTest {
                 .contains(
                         "iifname { \"lo\", \"belay0\" } accept\n    tcp dport { 7350, 7360 } accept\n    tcp dport { 7355, 7356 } drop")
                 .contains("\n    udp dport 7359 drop", "meta skuid != 0 udp dport 7359 drop")
+                .contains(
+                        "\n    udp dport { 7355, 7356 } drop",
+                        "meta skuid != 0 udp dport { 7355, 7356 } drop")
                 .containsPattern(
                         "ip daddr 10.0.0.11 tcp dport \\d+-\\d+ tcp flags & \\(syn \\| ack\\) == syn drop");
     }

@@ -1,6 +1,9 @@
 package dev.belay.cluster.beacon;
 
+import static dev.belay.cluster.beacon.Contact.SILENT_AFTER_MISSED;
+
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.PeerHints;
 import dev.belay.model.ServerName;
 import dev.belay.os.Await;
 import dev.belay.os.Threads;
@@ -18,9 +21,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.apache.pekko.cluster.UniqueAddress;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * <p>Beacons only save work (safety rule 42). Without them, as with a 0.3.0 node or a closed port,
  * each caller probes or polls over TCP.
  */
-public final class Beacons implements AutoCloseable {
+public final class Beacons implements PeerHints, AutoCloseable {
     public static final Duration INTERVAL = Duration.ofMillis(200);
 
     private static final Logger LOG = LoggerFactory.getLogger(Beacons.class);
@@ -44,7 +50,6 @@ public final class Beacons implements AutoCloseable {
     private static final int SOCKET_BUFFER_BYTES = 1 << 20;
 
     private static final int RESOLVE_EVERY_TICKS = 150;
-    private static final int SILENT_AFTER_MISSED = 4;
     private static final int FORGET_AFTER_MISSED = 25;
 
     private final NodeDirectory nodes;
@@ -92,9 +97,7 @@ public final class Beacons implements AutoCloseable {
         return contact(peer).filter(Contact::isPrompt).isPresent();
     }
 
-    /**
-     * Returns whether the peer's process runs and the network is intact, however slow the peer is.
-     */
+    @Override
     public boolean isAlive(ServerName peer) {
         return contact(peer)
                 .filter(contact -> contact.isLossless() && contact.missed() < SILENT_AFTER_MISSED)
@@ -111,12 +114,25 @@ public final class Beacons implements AutoCloseable {
                 .isPresent();
     }
 
-    /** Returns whether most voters are connected, but lack CPU time. */
+    @Override
     public boolean isQuorumStarved() {
+        return holdsForMostVoters(this::isStarved);
+    }
+
+    @Override
+    public boolean isQuorumBusy() {
+        return isQuorumStarved()
+                || (contacts.values().stream().anyMatch(Contact::wasJustLost)
+                        && holdsForMostVoters(voter ->
+                                voter.equals(nodes.self())
+                                        || (isAlive(voter) && !isOverdue(voter))));
+    }
+
+    private boolean holdsForMostVoters(Predicate<ServerName> condition) {
         int balance = 0;
         for (var node : nodes.nodes()) {
             if (node.voter()) {
-                balance += isStarved(node.name()) ? 1 : -1;
+                balance += condition.test(node.name()) ? 1 : -1;
             }
         }
         return balance > 0;
@@ -132,7 +148,7 @@ public final class Beacons implements AutoCloseable {
         return contact(peer).filter(Contact::isOverdue).isPresent();
     }
 
-    /** Returns how far the voters' logs have progressed, or empty unless most of them tell. */
+    @Override
     public OptionalLong logProgress() {
         var voters = nodes.nodes().stream().filter(NodeDirectory.Node::voter).toList();
         var summaries = voters.stream().flatMap(voter -> summaryOf(voter.name()).stream()).toList();
@@ -141,7 +157,26 @@ public final class Beacons implements AutoCloseable {
                 : OptionalLong.empty();
     }
 
-    Optional<Contact> contact(ServerName peer) {
+    /**
+     * Returns the UIDs of the members that a member cannot reach right now, or empty if its beacons
+     * do not tell.
+     */
+    public Optional<Set<Long>> unreachableFrom(UniqueAddress observer) {
+        return contactWith(observer)
+                .filter(contact -> !contact.isOverdue())
+                .map(contact -> contact.latest().summary().unreachableUids());
+    }
+
+    /** Ignores the beacons of an earlier or later process at the member's address. */
+    Optional<Contact> contactWith(UniqueAddress member) {
+        return member.address()
+                .getHost()
+                .flatMap(nodes::nodeAt)
+                .flatMap(node -> contact(node.name()))
+                .filter(contact -> contact.latest().summary().memberUid() == member.longUid());
+    }
+
+    private Optional<Contact> contact(ServerName peer) {
         return Optional.ofNullable(contacts.get(peer));
     }
 
@@ -191,10 +226,11 @@ public final class Beacons implements AutoCloseable {
         return hasSlept;
     }
 
+    /** Survives errors too, because no member could become unreachable without this thread. */
     private static void runAndLogFailure(Runnable step) {
         try {
             step.run();
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             LOG.error("cannot process beacons", e);
         }
     }

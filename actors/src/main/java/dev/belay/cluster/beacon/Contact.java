@@ -15,6 +15,11 @@ record Contact(Beacon latest, long missed, int lateTicks, int probation) {
     /** One echo may just be crossing the next beacon. */
     static final int OVERDUE_AFTER_MISSED = 2;
 
+    static final int SILENT_AFTER_MISSED = 4;
+
+    /** The cluster handles the loss of a node within ten seconds. */
+    static final int LOSS_HANDLED_AFTER_MISSED = SILENT_AFTER_MISSED + 50;
+
     private static final int DELAYED_AFTER_TICKS = 10;
     private static final long NEVER_ECHOED = Long.MAX_VALUE;
 
@@ -58,6 +63,10 @@ record Contact(Beacon latest, long missed, int lateTicks, int probation) {
 
     boolean isOverdue() {
         return missed >= OVERDUE_AFTER_MISSED;
+    }
+
+    boolean wasJustLost() {
+        return missed >= SILENT_AFTER_MISSED && missed < LOSS_HANDLED_AFTER_MISSED;
     }
 
     /** Returns whether there is neither loss nor delay. */

@@ -129,32 +129,21 @@ public final class MemberMonitor {
 
     private MemberHealth check(Member member, boolean isCheckDue) {
         var id = member.uniqueAddress();
-
         var health =
                 healthByMember
                         .getOrDefault(id, MemberHealth.INITIAL)
-                        .afterTick(contactWith(id), replied.remove(id), isCheckDue);
+                        .afterTick(beacons.contactWith(id), replied.remove(id), isCheckDue);
         if (health.shouldSendHeartbeat()) {
             heartbeats.tell(member.address(), ActorRef.noSender());
         }
         return health;
     }
 
-    private Optional<Contact> contactWith(UniqueAddress member) {
-        return member.address()
-                .getHost()
-                .flatMap(nodes::nodeAt)
-                .flatMap(node -> beacons.contact(node.name()))
-                .filter(contact -> contact.latest().summary().memberUid() == member.longUid());
-    }
-
     private boolean reachesAgain(UniqueAddress observer, UniqueAddress subject) {
         var unreachable =
                 observer.equals(cluster.selfUniqueAddress())
                         ? Optional.of(unreachableUids)
-                        : contactWith(observer)
-                                .filter(contact -> !contact.isOverdue())
-                                .map(contact -> contact.latest().summary().unreachableUids());
+                        : beacons.unreachableFrom(observer);
         return unreachable.filter(uids -> !uids.contains(subject.longUid())).isPresent();
     }
 

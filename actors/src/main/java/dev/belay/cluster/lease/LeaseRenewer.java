@@ -224,8 +224,10 @@ public final class LeaseRenewer implements AutoCloseable {
                 if (validUntilNanos == Long.MIN_VALUE) {
                     LOG.info("lease for {}{} granted", server, incarnation);
                 }
+                long previousDeadline = validUntilNanos;
                 validUntilNanos = Math.max(validUntilNanos, deadline);
                 extender.extend(incarnation, deadline);
+                logIfExpired(incarnation, previousDeadline);
                 var pendingGrant = nextGrant;
                 nextGrant = new CompletableFuture<>();
                 pendingGrant.complete(true);
@@ -242,6 +244,17 @@ public final class LeaseRenewer implements AutoCloseable {
                 setIncarnation(Incarnation.NONE);
                 fencedListener.accept(incarnation);
             }
+        }
+    }
+
+    private void logIfExpired(Incarnation incarnation, long previousDeadline) {
+        long now = bootClock.getAsLong();
+        if (previousDeadline != Long.MIN_VALUE && previousDeadline < now && now < validUntilNanos) {
+            LOG.warn(
+                    "lease for {}{} renewed {} ms after it had expired",
+                    server,
+                    incarnation,
+                    (now - previousDeadline) / NANOS_PER_MILLI);
         }
     }
 

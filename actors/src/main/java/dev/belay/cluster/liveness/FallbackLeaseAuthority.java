@@ -4,10 +4,12 @@ import static dev.belay.cluster.liveness.LivenessPort.ASCII;
 import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
 
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.PeerHints;
 import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireNames;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -16,16 +18,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Renews a server's lease through this node's journal (the Raft cluster log). While the journal is
- * unresponsive, each request also goes to the {@link LivenessPort} of the other voters, and the
- * first verdict (grant or refusal) is used. Either way, the verdict comes from a quorum read that
- * begins after the request (safety rule 8).
+ * unresponsive, each request also goes to the {@link LivenessPort} of other voters, and the first
+ * verdict (grant or refusal) is used. Either way, the verdict comes from a quorum read that begins
+ * after the request (safety rule 8).
  *
  * <p>The fallback is needed in two cases. First, after a node restart, the lease would expire
  * before the local journal is up. Second, this node may be able to reach other voters but not the
@@ -41,12 +43,19 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
      */
     private static final Duration FALLBACK_DELAY = Duration.ofSeconds(1);
 
+    /** Starved voters get every second renewal, while an earlier one is still pending. */
+    static final Duration MIN_INTERVAL_WHILE_STARVED = Duration.ofMillis(900);
+
     private final NodeDirectory nodeDirectory;
     private final int livenessPort;
     private final AtomicLong requestIds = new AtomicLong();
     private volatile @Nullable LeaseAuthority localAuthority;
-    private volatile BooleanSupplier isQuorumStarved = () -> false;
+    private final PeerHints hints;
     private final AtomicInteger pendingLocalRequests = new AtomicInteger();
+    private final AtomicInteger fallbackTurn =
+            new AtomicInteger(ThreadLocalRandom.current().nextInt());
+    private volatile TimeMark lastRequestAt = TimeMark.now();
+    private volatile boolean hasLocalJournalResponded;
 
     /**
      * The {@link System#nanoTime} at which the fallback begins unless the local journal responds
@@ -54,7 +63,8 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
      */
     private volatile long fallbackAtNanos = System.nanoTime();
 
-    public FallbackLeaseAuthority(NodeDirectory nodeDirectory, int livenessPort) {
+    public FallbackLeaseAuthority(NodeDirectory nodeDirectory, int livenessPort, PeerHints hints) {
+        this.hints = hints;
         this.nodeDirectory = nodeDirectory;
         this.livenessPort = livenessPort;
     }
@@ -67,14 +77,11 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         localAuthority = authority;
     }
 
-    /** Sets the test for whether most voters are connected, but lack CPU time. */
-    public void setStarvationHint(BooleanSupplier hint) {
-        isQuorumStarved = hint;
-    }
-
     @Override
     public boolean isOverloaded() {
-        return pendingLocalRequests.get() > 0 && isQuorumStarved.getAsBoolean();
+        return pendingLocalRequests.get() > 0
+                && !lastRequestAt.isOlderThan(MIN_INTERVAL_WHILE_STARVED)
+                && hints.isQuorumStarved();
     }
 
     @Override
@@ -84,17 +91,35 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         if (authority != null) {
             var request = authority.renew(server, incarnation);
             pendingLocalRequests.incrementAndGet();
+            lastRequestAt = TimeMark.now();
             requests.add(
                     request.whenComplete((_, _) -> pendingLocalRequests.decrementAndGet())
                             .thenApply(this::onLocalVerdict));
         }
-        // Each voter that is asked reads from the quorum too, which multiplies the load.
-        if (System.nanoTime() - fallbackAtNanos >= 0 && !isOverloaded()) {
-            for (var voter : otherVoters()) {
+        if (System.nanoTime() - fallbackAtNanos >= 0) {
+            for (var voter : fallbackVoters()) {
                 requests.add(renewViaVoterAsync(voter, server, incarnation));
             }
         }
         return firstVerdict(requests);
+    }
+
+    /**
+     * Chooses the voters to ask. Each of them reads from the quorum too, so twenty servers that ask
+     * them all would overwhelm a new leader.
+     */
+    List<NodeDirectory.Node> fallbackVoters() {
+        var voters = otherVoters();
+        var alive = voters.stream().filter(voter -> hints.isAlive(voter.name())).toList();
+        if (!hasLocalJournalResponded || alive.isEmpty()) {
+            return voters;
+        }
+        if (alive.equals(voters) && hints.isQuorumStarved()) {
+            return List.of(); // No other path to the leader is faster.
+        }
+        return nodeDirectory.selfNode().voter()
+                ? voters
+                : List.of(alive.get(Math.floorMod(fallbackTurn.getAndIncrement(), alive.size())));
     }
 
     private List<NodeDirectory.Node> otherVoters() {
@@ -104,6 +129,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     }
 
     private Verdict onLocalVerdict(Verdict verdict) {
+        hasLocalJournalResponded = true;
         fallbackAtNanos = System.nanoTime() + FALLBACK_DELAY.toNanos();
         return verdict;
     }

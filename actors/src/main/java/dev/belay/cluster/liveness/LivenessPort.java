@@ -59,7 +59,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 running                       belay/1 running VM:EPOCH … (see RunningReplicaCheck)
  *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
  *  belay/1 member                        belay/1 member GENERATION (see MemberFinder)
- * belay/1 discard                       (echoes the request; see BandwidthProbe)
+ *  belay/1 discard                       (echoes the request; see BandwidthProbe)
  *  belay/1 qemus                         belay/1 qemus USABLE_BUILD,… RUNNING_BUILD,…
  *  belay/1 qemu VM EPOCH                 belay/1 qemu BUILD
  *  belay/1 machine VM EPOCH              belay/1 machine QEMU_MACHINE_TYPE
@@ -69,7 +69,7 @@ import org.slf4j.LoggerFactory;
 public final class LivenessPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessPort.class);
     private static final int MAX_CONNECTIONS = 256;
-    private static final int MAX_LINE_LENGTH = 200;
+    static final int MAX_LINE_LENGTH = 200;
     private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(40);
     private static final Duration QUORUM_TIMEOUT = Duration.ofSeconds(2);
 

@@ -154,6 +154,7 @@ final class LivenessProbe {
 
     /** Waits longer while beacons show that the process is only slow. */
     private @Nullable String readReply(BufferedReader in) throws IOException {
+        in.mark(LivenessPort.MAX_LINE_LENGTH + 1);
         for (int attempt = 1; ; attempt++) {
             try {
                 return LivenessPort.readLine(in);
@@ -161,6 +162,7 @@ final class LivenessProbe {
                 if (!rest.isPossible() || attempt == MAX_REPLY_TIMEOUTS) {
                     throw e;
                 }
+                in.reset(); // Keeps the part of the line that has arrived.
             }
         }
     }

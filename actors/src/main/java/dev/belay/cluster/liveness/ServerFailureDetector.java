@@ -442,29 +442,25 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private boolean isReachedByMajoritySide(Member member) {
         var members = new HashSet<UniqueAddress>();
         var voters = new HashSet<UniqueAddress>();
-        var reachability = cluster.readView().reachability();
         for (var peer : cluster.state().getMembers()) {
             if (isUp(peer)) {
                 members.add(peer.uniqueAddress());
-                if (reportsUnreachable(peer, member)) {
-                    reachability =
-                            reachability.unreachable(peer.uniqueAddress(), member.uniqueAddress());
-                }
                 if (peer.hasRole(VOTER_ROLE)) {
                     voters.add(peer.uniqueAddress());
                 }
             }
         }
-        return new PartitionView(cluster.selfUniqueAddress(), members, voters, reachability)
+        return new PartitionView(
+                        cluster.selfUniqueAddress(),
+                        members,
+                        voters,
+                        cluster.readView().reachability(),
+                        this::reportsUnreachable)
                 .isReachedByMajoritySide(member.uniqueAddress());
     }
 
-    private boolean reportsUnreachable(Member observer, Member subject) {
-        return nameOf(observer)
-                .flatMap(beacons::summaryOf)
-                .filter(summary ->
-                        summary.unreachableUids().contains(subject.uniqueAddress().longUid()))
-                .isPresent();
+    private boolean reportsUnreachable(UniqueAddress observer, UniqueAddress subject) {
+        return beacons.unreachableFrom(observer).orElse(Set.of()).contains(subject.longUid());
     }
 
     private boolean lacksLeaseDespiteQuorum(LivenessPort.StatusReply status) {

@@ -53,6 +53,17 @@ class MemberHealthTest {
     }
 
     @Test
+    void lossCountsAsRecentForTenSeconds() {
+        beacons(3);
+        silence(Contact.SILENT_AFTER_MISSED - 1);
+        assertThat(contact.wasJustLost()).isFalse();
+        silence(50);
+        assertThat(contact.wasJustLost()).isTrue();
+        silence(1);
+        assertThat(contact.wasJustLost()).isFalse();
+    }
+
+    @Test
     void silenceCountsFromTheLastEchoAndStartsHeartbeats() {
         beacons(3);
         silence(5);

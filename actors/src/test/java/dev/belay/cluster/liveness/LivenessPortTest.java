@@ -7,6 +7,7 @@ import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.PeerHints;
 import dev.belay.cluster.beacon.Beacons;
 import dev.belay.cluster.beacon.NodeSummary;
 import dev.belay.cluster.lease.LeaseAuthority.Verdict;
@@ -362,7 +363,8 @@ class LivenessPortTest {
                         List.of(
                                 new Node(ALPHA, Role.SERVER, "127.0.0.2", 1, true, ""),
                                 new Node(BRAVO, Role.SERVER, "127.0.0.1", 1, true, ""))),
-                port);
+                port,
+                PeerHints.NONE);
     }
 
     /** Retries until a renewal returns a verdict, because a request to a slow peer may time out. */

@@ -1,6 +1,7 @@
 package dev.belay.persistence.raft;
 
 import dev.belay.cluster.ClusterFormation;
+import dev.belay.cluster.PeerHints;
 import dev.belay.cluster.lease.DurationHistogram;
 import dev.belay.cluster.lease.LeaseAuthority;
 import dev.belay.cluster.version.ClusterVersion;
@@ -18,6 +19,7 @@ import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.store.VoterIds;
 import dev.belay.persistence.raft.store.VoterTable;
+import dev.belay.persistence.raft.voter.ElectionPatience;
 import dev.belay.persistence.raft.voter.EmptyVoterCheck;
 import dev.belay.persistence.raft.voter.JournalClient;
 import dev.belay.persistence.raft.voter.JournalDiskSpace;
@@ -46,10 +48,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -96,6 +95,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     private final JournalSettings settings;
     private final Optional<VoterPeer> localVoter;
     private final JournalClient client;
+    private final ElectionPatience patience;
     private final AppendNotifier appendNotifier = new AppendNotifier();
     private final DurationHistogram appendLatency = new DurationHistogram();
     private final Consumer<String> onFatal;
@@ -111,8 +111,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     private volatile JournalReply.Status lastStatus =
             new JournalReply.Status(0, 0, ClusterVersion.FIRST);
 
-    private volatile Supplier<OptionalLong> quorumProgress = OptionalLong::empty;
-    private volatile BooleanSupplier isQuorumStarved = () -> false;
+    private volatile PeerHints hints = PeerHints.NONE;
     private final AtomicLong progress = new AtomicLong();
 
     private RaftJournal(
@@ -123,11 +122,18 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             throws IOException {
         this.settings = settings;
         this.onFatal = onFatal;
+        patience = new ElectionPatience(settings.electionTimeoutMax(), () -> hints);
+        var voterSettings =
+                settings.withBeforePreVote(() -> {
+                    settings.beforePreVote().run();
+                    patience.awaitSlowLeader();
+                });
         // The local voter's first notifications can arrive before the client exists.
         var clientFuture = new CompletableFuture<JournalClient>();
         localVoter =
                 settings.isVoter()
-                        ? Optional.of(VoterPeer.start(settings, stateMachineListener(clientFuture)))
+                        ? Optional.of(
+                                VoterPeer.start(voterSettings, stateMachineListener(clientFuture)))
                         : Optional.empty();
         client = new JournalClient(settings, localVoter);
         clientFuture.complete(client);
@@ -191,6 +197,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
             @Override
             public void onLeader(RaftPeerId leader) {
+                patience.onLeader(leader);
                 var _ = clientFuture.thenAccept(readyClient -> readyClient.setLeader(leader));
             }
 
@@ -232,7 +239,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         if (localVoter.isPresent()) {
             if (localVoter.get().isAlive()) {
                 try {
-                    localVoter.get().setStarved(isQuorumStarved.getAsBoolean());
+                    localVoter.get().adjustElectionTimeout(patience);
                     localVoter.get().poll();
                     updateProgress();
                 } finally {
@@ -271,24 +278,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 newestOffset() + newestGeneration() + clusterVersion(), Math::max);
     }
 
-    /**
-     * Tells a node without a local copy the voters' {@link #progress}, so that it need not poll.
-     */
-    public void setQuorumProgress(Supplier<OptionalLong> supplier) {
-        quorumProgress = supplier;
-    }
-
-    /**
-     * Sets the test for nodes that are known to be running and connected, and are worth waiting
-     * for.
-     */
-    public void setLivenessHint(Predicate<ServerName> isAlive) {
-        client.setLivenessHint(node -> isAlive.test(new ServerName(node)));
-    }
-
-    /** Sets the test for whether most voters are connected, but lack CPU time. */
-    public void setStarvationHint(BooleanSupplier hint) {
-        isQuorumStarved = hint;
+    /** Lets the journal skip polls, and wait for slow voters instead of retrying. */
+    public void setPeerHints(PeerHints newHints) {
+        hints = newHints;
+        client.setLivenessHint(node -> newHints.isAlive(new ServerName(node)));
     }
 
     private void pollQuorumStatus() {
@@ -311,7 +304,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     private boolean canSkipStatusPoll() {
-        return quorumProgress.get().equals(OptionalLong.of(progress()))
+        return hints.logProgress().equals(OptionalLong.of(progress()))
                 && hasQuorumContactWithin(RECENT_CONTACT_WINDOW.dividedBy(2));
     }
 

@@ -76,6 +76,24 @@ class LeaseAndFormationTest {
         };
     }
 
+    /** Only the latest of these requests retries. */
+    @Test
+    void answersAllPendingRenewalsWhenTheQuorumReturns() {
+        try (var voters = TestVoters.start(directory, 3)) {
+            var incarnation = new Incarnation(1);
+            appendWithGuard(voters.journal("a"), 1, new JournalGuard.Admits(ALPHA, incarnation));
+            voters.stopVoter("b");
+            voters.stopVoter("c");
+            var renewals =
+                    Stream.generate(() -> voters.journal("a").renew(ALPHA, incarnation))
+                            .limit(5)
+                            .toList();
+            voters.startVoter("b");
+            voters.startVoter("c");
+            assertThat(renewals).map(TestVoters::awaitResult).containsOnly(Verdict.GRANTED);
+        }
+    }
+
     @Test
     void deniesEveryRenewalStartedAfterFencing() throws Exception {
         try (var voters = TestVoters.start(directory, 3);

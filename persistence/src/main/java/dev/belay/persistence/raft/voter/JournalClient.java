@@ -61,6 +61,7 @@ public final class JournalClient implements AutoCloseable {
     private final AtomicLong callIds = new AtomicLong();
     private final Set<PendingWrite> pendingWrites = ConcurrentHashMap.newKeySet();
     private final Set<QuorumRead> pendingReads = ConcurrentHashMap.newKeySet();
+    private final Map<ByteString, QuorumRead> latestReadByQuery = new ConcurrentHashMap<>();
     private final VoterConnections connections;
     private final ScheduledThreadPoolExecutor timer =
             new ScheduledThreadPoolExecutor(
@@ -137,10 +138,21 @@ public final class JournalClient implements AutoCloseable {
      */
     public CompletableFuture<byte[]> read(byte[] query) {
         var read = new QuorumRead(this, query, settings.requestTimeout());
+        var key = ByteString.copyFrom(query);
+        var predecessor = latestReadByQuery.put(key, read);
+        if (predecessor != null) {
+            predecessor.leaveRetriesTo(read);
+        }
+        // No voter may be asked before this point, or the result could predate the predecessor.
         pendingReads.add(read);
         read.start();
         return read.result()
-                .whenCompleteAsync((_, _) -> pendingReads.remove(read), executor)
+                .whenCompleteAsync(
+                        (_, _) -> {
+                            pendingReads.remove(read);
+                            latestReadByQuery.remove(key, read);
+                        },
+                        executor)
                 .exceptionally(cause -> {
                     throw new JournalException.Unavailable(
                             "No quorum within " + settings.requestTimeout(), cause);

@@ -49,6 +49,7 @@ final class QuorumRead {
     private @Nullable Throwable lastFailure;
 
     private volatile boolean isHeadStartOver;
+    private volatile boolean hasSuccessor;
 
     QuorumRead(JournalClient client, byte[] query, Duration timeout) {
         this.client = client;
@@ -69,6 +70,18 @@ final class QuorumRead {
         schedule(timeout, this::onTimeout);
         schedule(HEAD_START.plus(client.lastReadDuration().multipliedBy(2)), this::queryAll);
         query(client.votersToAskFirst());
+    }
+
+    /**
+     * Leaves all retries to a later read of the same query. Its result is valid for this read too,
+     * because it begins after this one and ends first. Renewals would otherwise pile up during an
+     * election, and their retries would prolong it (safety rule 12).
+     */
+    void leaveRetriesTo(QuorumRead successor) {
+        hasSuccessor = true;
+        var _ =
+                successor.confirmedResponse.thenAcceptAsync(
+                        confirmedResponse::complete, client::execute);
     }
 
     private void queryAll() {
@@ -116,6 +129,9 @@ final class QuorumRead {
         }
         int attempt;
         synchronized (this) {
+            if (hasSuccessor && attemptCounts.containsKey(voter)) {
+                return;
+            }
             attempt = attemptCounts.merge(voter, 1, Integer::sum);
         }
         schedule(

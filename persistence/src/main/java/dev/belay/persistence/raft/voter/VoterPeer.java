@@ -373,14 +373,10 @@ public final class VoterPeer implements AutoCloseable {
         }
     }
 
-    /** Extends the election timeout, or restores it. */
-    public void setStarved(boolean isStarved) {
+    public void adjustElectionTimeout(ElectionPatience patience) {
         try {
             if (hasLocalGroup) {
-                ElectionTimeout.apply(
-                        server().getDivision(RatisConfig.groupId(settings)).properties(),
-                        settings.electionTimeoutMax(),
-                        isStarved);
+                patience.adjustTimeout(server().getDivision(RatisConfig.groupId(settings)));
             }
         } catch (IOException _) {
             // The Raft group is closed, which isAlive() reports.
