@@ -209,6 +209,7 @@ final class ClusterSizeBenchmark {
         testbed.await(
                 "the former leader to be fenced",
                 () -> HealthyClusterBenchmark.countEvents(lab, firstEvent, "ServerFenced") > 0);
+        restore(testbed); // A node logs an expiry only when it has its lease back.
         add(
                 "leases that expire when the Raft leader loses power",
                 "leases",

@@ -230,6 +230,8 @@ public final class Beacons implements PeerHints, AutoCloseable {
     private static void runAndLogFailure(Runnable step) {
         try {
             step.run();
+        } catch (OutOfMemoryError e) {
+            throw e; // Ends the process.
         } catch (RuntimeException | Error e) {
             LOG.error("cannot process beacons", e);
         }

@@ -2,6 +2,7 @@ package dev.belay.cluster.beacon;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Set;
 import org.apache.pekko.actor.AbstractActor;
 import org.apache.pekko.actor.AbstractActorWithTimers;
 import org.apache.pekko.actor.ExtendedActorSystem;
@@ -11,7 +12,9 @@ import org.apache.pekko.cluster.ClusterEvent;
 import org.apache.pekko.cluster.InternalClusterAction;
 import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.Reachability;
 import org.apache.pekko.cluster.sbr.SplitBrainResolver;
+import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * Speeds up Pekko's gossip, leader and split brain resolver while the membership changes. Their own
@@ -26,6 +29,7 @@ final class GossipPacer extends AbstractActorWithTimers {
 
     private final Cluster cluster = Cluster.get(getContext().getSystem());
     private final GossipSchedule schedule = new GossipSchedule();
+    private Set<Reachability.Record> lastReports = Set.of();
 
     static void start(ExtendedActorSystem system) {
         system.systemActorOf(
@@ -51,11 +55,17 @@ final class GossipPacer extends AbstractActorWithTimers {
     }
 
     private void onEvent(ClusterEvent.ClusterDomainEvent event) {
-        if (event instanceof ClusterEvent.MemberEvent
-                && !(event instanceof ClusterEvent.MemberJoined)) {
+        if (event instanceof ClusterEvent.MemberJoined) {
+            schedule.onMemberJoining();
+        } else if (event instanceof ClusterEvent.MemberEvent) {
             schedule.onMemberChanged();
-        } else if (event instanceof ClusterEvent.ReachabilityChanged) {
-            schedule.onReachabilityChanged();
+        } else if (event instanceof ClusterEvent.ReachabilityChanged changed) {
+            // Pekko also publishes this event when it merely receives the same reports again.
+            var reports = Set.copyOf(CollectionConverters.asJava(changed.reachability().records()));
+            if (!reports.equals(lastReports)) {
+                lastReports = reports;
+                schedule.onReachabilityChanged();
+            }
         }
         scheduleTick();
     }

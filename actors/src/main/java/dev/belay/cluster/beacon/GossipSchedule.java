@@ -18,6 +18,7 @@ final class GossipSchedule {
     static final int FIRST_RESEND_TICKS = 10;
     static final int MAX_RESEND_TICKS = 40;
     static final int QUIET_TICKS = 20;
+    static final int MAX_COLLECTING_TICKS = 50;
 
     /**
      * A cluster member.
@@ -26,19 +27,33 @@ final class GossipSchedule {
      */
     record Node(Address address, boolean isLeader, boolean isVoter) {}
 
-    private record Resend(long dueAt, int interval) {}
+    private record Resend(long sentAt, int interval) {}
 
     private final Map<Address, Resend> resends = new HashMap<>();
     private long ticks;
+    private long collectingSince;
     private long quietAt;
     private int voterTurn;
 
     void onMemberChanged() {
         resends.clear();
+        quietAt = 0;
+    }
+
+    void onMemberJoining() {
+        resetBackoff();
     }
 
     void onReachabilityChanged() {
-        quietAt = ticks + QUIET_TICKS;
+        resetBackoff();
+        if (ticks >= quietAt) {
+            collectingSince = ticks;
+        }
+        quietAt = Math.min(ticks + QUIET_TICKS, collectingSince + MAX_COLLECTING_TICKS);
+    }
+
+    private void resetBackoff() {
+        resends.replaceAll((_, last) -> new Resend(last.sentAt(), FIRST_RESEND_TICKS));
     }
 
     /** Returns whether it is this node's task to inform the peer. */
@@ -70,10 +85,7 @@ final class GossipSchedule {
         // This bypasses a leader that is out of reach, and shows which voters have the gossip.
         var voters =
                 uninformed.stream().filter(peer -> peer.isVoter() && !peer.isLeader()).toList();
-        boolean isVoterDue =
-                self.isVoter()
-                        ? ticks % FIRST_RESEND_TICKS == 0
-                        : ticks % MAX_RESEND_TICKS == 0 && !isCollectingReports;
+        boolean isVoterDue = ticks % (self.isVoter() ? FIRST_RESEND_TICKS : MAX_RESEND_TICKS) == 0;
         if (isVoterDue && !self.isLeader() && !voters.isEmpty()) {
             recipients.add(voters.get(Math.floorMod(voterTurn++, voters.size())).address());
         }
@@ -82,12 +94,12 @@ final class GossipSchedule {
 
     private boolean takeTurnIfDue(Address peer) {
         var last = resends.get(peer);
-        if (last != null && ticks < last.dueAt()) {
+        if (last != null && ticks < last.sentAt() + last.interval()) {
             return false;
         }
         int interval =
                 last == null ? FIRST_RESEND_TICKS : Math.min(2 * last.interval(), MAX_RESEND_TICKS);
-        resends.put(peer, new Resend(ticks + interval, interval));
+        resends.put(peer, new Resend(ticks, interval));
         return true;
     }
 }

@@ -115,11 +115,16 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
             return voters;
         }
         if (alive.equals(voters) && hints.isQuorumStarved()) {
-            return List.of(); // No other path to the leader is faster.
+            return List.of(); // The leader is in reach but slow, and more reads would not help.
         }
-        return nodeDirectory.selfNode().voter()
-                ? voters
-                : List.of(alive.get(Math.floorMod(fallbackTurn.getAndIncrement(), alive.size())));
+        if (nodeDirectory.selfNode().voter()) {
+            return voters;
+        }
+        // A voter without beacons may run an older release, and be the only one that can help.
+        var chosen = alive.get(Math.floorMod(fallbackTurn.getAndIncrement(), alive.size()));
+        return voters.stream()
+                .filter(voter -> voter.equals(chosen) || !alive.contains(voter))
+                .toList();
     }
 
     private List<NodeDirectory.Node> otherVoters() {

@@ -53,6 +53,24 @@ class GossipScheduleTest {
     }
 
     @Test
+    void flappingLinkDoesNotCutOffNonVoters() {
+        int tick = 0;
+        do {
+            schedule.onReachabilityChanged();
+            tick++;
+        } while (schedule.nextRecipients(LEADER, List.of(NON_VOTER), true).isEmpty()
+                && tick < 1000);
+        assertThat(tick).isEqualTo(GossipSchedule.MAX_COLLECTING_TICKS);
+    }
+
+    @Test
+    void newReportEndsTheBackoff() {
+        ticksWithGossip(NON_VOTER, LEADER, true);
+        schedule.onReachabilityChanged();
+        assertThat(ticksWithGossip(NON_VOTER, LEADER, true)).startsWith(1);
+    }
+
+    @Test
     void downingIsAnnouncedAtOnce() {
         schedule.onReachabilityChanged();
         schedule.nextRecipients(LEADER, List.of(VOTER, NON_VOTER), true);

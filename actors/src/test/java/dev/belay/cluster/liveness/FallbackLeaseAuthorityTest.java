@@ -88,11 +88,11 @@ class FallbackLeaseAuthorityTest {
     }
 
     @Test
-    void nonVoterAsksOneLiveVoterAtATime() {
+    void nonVoterAsksOneLiveVoterAtATimeAndThoseWithoutBeacons() {
         var authority = startedAuthorityOf("d");
         alive = Set.of("a", "c");
         assertThat(List.of(asked(authority), asked(authority)))
-                .containsExactlyInAnyOrder(List.of("a"), List.of("c"));
+                .containsExactlyInAnyOrder(List.of("a", "b"), List.of("b", "c"));
     }
 
     @Test

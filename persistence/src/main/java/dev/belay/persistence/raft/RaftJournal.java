@@ -125,8 +125,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         patience = new ElectionPatience(settings.electionTimeoutMax(), () -> hints);
         var voterSettings =
                 settings.withBeforePreVote(() -> {
-                    settings.beforePreVote().run();
+                    // In this order, a switch between links happens during the first wait.
                     patience.awaitSlowLeader();
+                    settings.beforePreVote().run();
                 });
         // The local voter's first notifications can arrive before the client exists.
         var clientFuture = new CompletableFuture<JournalClient>();

@@ -71,7 +71,7 @@ public final class ElectionPatience {
         if (hasLeader) {
             postponedUntil.set(null);
         }
-        // A follower keeps its timeout, so that it notices a dead leader as fast as ever.
+        // A follower keeps its timeout, because awaitSlowLeader ends sooner for a dead leader.
         boolean isExtended =
                 info.isLeader()
                         ? hints.get().isQuorumBusy()
