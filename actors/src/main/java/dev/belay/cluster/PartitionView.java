@@ -44,7 +44,7 @@ public final class PartitionView {
     /**
      * Creates a view that is ahead of the gossip.
      *
-     * @param hasReported whether an observer has said that it cannot reach a subject
+     * @param hasReported whether an observer has reported that it cannot reach a subject
      */
     public PartitionView(
             UniqueAddress self,

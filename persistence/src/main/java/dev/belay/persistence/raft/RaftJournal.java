@@ -19,7 +19,7 @@ import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.store.VoterIds;
 import dev.belay.persistence.raft.store.VoterTable;
-import dev.belay.persistence.raft.voter.ElectionPatience;
+import dev.belay.persistence.raft.voter.ElectionDamping;
 import dev.belay.persistence.raft.voter.EmptyVoterCheck;
 import dev.belay.persistence.raft.voter.JournalClient;
 import dev.belay.persistence.raft.voter.JournalDiskSpace;
@@ -95,7 +95,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     private final JournalSettings settings;
     private final Optional<VoterPeer> localVoter;
     private final JournalClient client;
-    private final ElectionPatience patience;
+    private final ElectionDamping damping;
     private final AppendNotifier appendNotifier = new AppendNotifier();
     private final DurationHistogram appendLatency = new DurationHistogram();
     private final Consumer<String> onFatal;
@@ -122,11 +122,11 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             throws IOException {
         this.settings = settings;
         this.onFatal = onFatal;
-        patience = new ElectionPatience(settings.electionTimeoutMax(), () -> hints);
+        damping = new ElectionDamping(settings.electionTimeoutMax(), () -> hints);
         var voterSettings =
                 settings.withBeforePreVote(() -> {
                     // In this order, a switch between links happens during the first wait.
-                    patience.awaitSlowLeader();
+                    damping.awaitSlowLeader();
                     settings.beforePreVote().run();
                 });
         // The local voter's first notifications can arrive before the client exists.
@@ -198,7 +198,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
             @Override
             public void onLeader(RaftPeerId leader) {
-                patience.onLeader(leader);
+                damping.onLeader(leader);
                 var _ = clientFuture.thenAccept(readyClient -> readyClient.setLeader(leader));
             }
 
@@ -240,7 +240,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         if (localVoter.isPresent()) {
             if (localVoter.get().isAlive()) {
                 try {
-                    localVoter.get().adjustElectionTimeout(patience);
+                    localVoter.get().adjustElectionTimeout(damping);
                     localVoter.get().poll();
                     updateProgress();
                 } finally {

@@ -373,10 +373,10 @@ public final class VoterPeer implements AutoCloseable {
         }
     }
 
-    public void adjustElectionTimeout(ElectionPatience patience) {
+    public void adjustElectionTimeout(ElectionDamping damping) {
         try {
             if (hasLocalGroup) {
-                patience.adjustTimeout(server().getDivision(RatisConfig.groupId(settings)));
+                damping.adjustTimeout(server().getDivision(RatisConfig.groupId(settings)));
             }
         } catch (IOException _) {
             // The Raft group is closed, which isAlive() reports.

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * leader after another until the leases expire. Both limits leave time for an election within a
  * lease (safety rule 12).
  */
-public final class ElectionPatience {
+public final class ElectionDamping {
     /** How long a follower postpones an election while the silent leader's process runs. */
     static final Duration MAX_POSTPONEMENT = Duration.ofSeconds(1);
 
@@ -34,7 +34,7 @@ public final class ElectionPatience {
     private final AtomicReference<@Nullable TimeMark> postponedUntil = new AtomicReference<>();
     private volatile @Nullable RaftPeerId lastLeader;
 
-    public ElectionPatience(Duration configuredTimeout, Supplier<PeerHints> hints) {
+    public ElectionDamping(Duration configuredTimeout, Supplier<PeerHints> hints) {
         this.configuredTimeout = configuredTimeout;
         this.hints = hints;
     }

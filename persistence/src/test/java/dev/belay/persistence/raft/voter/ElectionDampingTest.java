@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class ElectionPatienceTest {
+class ElectionDampingTest {
     private static final Duration CONFIGURED = Duration.ofMillis(400);
     private static final RaftPeerId LEADER = RaftPeerId.valueOf("a");
 
@@ -31,8 +31,8 @@ class ElectionPatienceTest {
     /** Each round of waiting reads the hints again. */
     private final AtomicInteger checks = new AtomicInteger();
 
-    private final ElectionPatience patience =
-            new ElectionPatience(
+    private final ElectionDamping damping =
+            new ElectionDamping(
                     CONFIGURED,
                     () ->
                             new PeerHints() {
@@ -53,22 +53,22 @@ class ElectionPatienceTest {
     void deadLeaderOrIdleQuorumDoesNotPostponeAnElection(boolean alive, boolean busy) {
         isLeaderAlive = alive;
         isBusy = busy;
-        patience.onLeader(LEADER);
-        patience.awaitSlowLeader();
+        damping.onLeader(LEADER);
+        damping.awaitSlowLeader();
         assertThat(checks).hasValue(1);
     }
 
     @Test
     void slowLeaderPostponesOneElectionEachTimeItIsHeard() {
         for (int round = 0; round < 2; round++) {
-            patience.onLeader(LEADER);
+            damping.onLeader(LEADER);
             var startedAt = TimeMark.now();
-            patience.awaitSlowLeader();
+            damping.awaitSlowLeader();
             assertThat(startedAt.elapsed())
-                    .isGreaterThanOrEqualTo(ElectionPatience.MAX_POSTPONEMENT);
+                    .isGreaterThanOrEqualTo(ElectionDamping.MAX_POSTPONEMENT);
 
             checks.set(0);
-            patience.awaitSlowLeader();
+            damping.awaitSlowLeader();
             assertThat(checks).hasValue(1);
         }
     }
@@ -96,13 +96,13 @@ class ElectionPatienceTest {
             var division = voter.getDivision(RatisConfig.DEFAULT_GROUP_ID);
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
-                        patience.adjustTimeout(division);
+                        damping.adjustTimeout(division);
                         return division.properties().maxRpcTimeoutMs()
-                                == ElectionPatience.EXTENDED_TIMEOUT.toMillis();
+                                == ElectionDamping.EXTENDED_TIMEOUT.toMillis();
                     });
 
             isBusy = false;
-            patience.adjustTimeout(division);
+            damping.adjustTimeout(division);
             assertThat((long) division.properties().maxRpcTimeoutMs())
                     .isEqualTo(CONFIGURED.toMillis());
         }
