@@ -26,11 +26,9 @@ import picocli.CommandLine.Spec;
         name = "scale",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure how Belay scales with the number of VMs, on two local servers and a witness.",
-            "Only the hypervisor is simulated, so no guests boot. Up to 200 VMs are running and the rest",
-            "are stopped. The target is at most linear growth.",
-            "Takes about ten minutes. Run it on an idle machine. Does not require root.",
-            "With --servers, measures clusters of real nodes instead. That requires root, and takes 3 to 10 minutes per size."
+            "Measure how Belay scales with the number of VMs or servers. Run it on an idle machine.",
+            "%nBy default, two servers and a witness hold simulated VMs, of which up to 200 are running. The target is at most linear growth. This takes about ten minutes, and does not require root.",
+            "%nWith --servers, it measures a lab of each size. This requires root, and takes 3 to 8 minutes per size, plus up to 13 for --endurance."
         })
 final class ScaleBench implements Callable<Integer> {
     private static final int MAX_VMS = 5000;
@@ -114,21 +112,26 @@ final class ScaleBench implements Callable<Integer> {
 
     private void checkServerOptions() {
         var given = spec.commandLine().getParseResult();
-        if (serverCounts.isEmpty()
-                ? hasBaseline || hasEndurance || given.hasMatchedOption("--runs")
-                : given.hasMatchedOption("--vms")) {
-            throw new ParameterException(
-                    spec.commandLine(),
-                    "--runs, --baseline and --endurance need --servers, which excludes --vms");
+        for (var option : List.of("--runs", "--baseline", "--endurance")) {
+            refuseIf(
+                    given.hasMatchedOption(option) && serverCounts.isEmpty(),
+                    option + " needs --servers");
         }
-        if (runs < 1 || serverCounts.stream().anyMatch(count -> count < 3 || count > 20)) {
-            throw new ParameterException(
-                    spec.commandLine(),
-                    "--runs must be at least 1, and --servers between 3 and 20");
-        }
-        if (hasEndurance && Collections.max(serverCounts) < 7) {
-            throw new ParameterException(
-                    spec.commandLine(), "--endurance needs a cluster of at least 7 servers");
+        refuseIf(
+                given.hasMatchedOption("--vms") && !serverCounts.isEmpty(),
+                "--vms and --servers exclude each other");
+        refuseIf(runs < 1, "--runs must be at least 1");
+        refuseIf(
+                serverCounts.stream().anyMatch(count -> count < 3 || count > 20),
+                "--servers must be between 3 and 20");
+        refuseIf(
+                hasEndurance && Collections.max(serverCounts) < 7,
+                "--endurance needs a cluster of at least 7 servers");
+    }
+
+    private void refuseIf(boolean isInvalid, String message) {
+        if (isInvalid) {
+            throw new ParameterException(spec.commandLine(), message);
         }
     }
 

@@ -29,6 +29,7 @@ final class LifecycleCommands {
 
         @Option(
                 names = "--servers",
+                paramLabel = "N",
                 defaultValue = "2",
                 description =
                         "Number of servers, which run VMs: 1 to 20 (default: ${DEFAULT-VALUE}).")
@@ -36,6 +37,7 @@ final class LifecycleCommands {
 
         @Option(
                 names = "--witnesses",
+                paramLabel = "N",
                 defaultValue = "1",
                 description =
                         "Number of witnesses, which only vote: 0 to 5 (default: ${DEFAULT-VALUE}).")
