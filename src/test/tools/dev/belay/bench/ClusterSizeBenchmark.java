@@ -213,7 +213,7 @@ final class ClusterSizeBenchmark {
         add(
                 "leases that expire when the Raft leader loses power",
                 "leases",
-                countLeaseExpiries(lab) - expiriesBefore);
+                (double) (countLeaseExpiries(lab) - expiriesBefore));
     }
 
     private static long countLeaseExpiries(Lab lab) {
