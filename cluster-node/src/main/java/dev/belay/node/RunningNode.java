@@ -180,7 +180,7 @@ public final class RunningNode {
         ProcessExit.haltOnOutOfMemory();
         journal.setPeerHints(beacons);
         leaseAuthority.setLocalAuthority(journal);
-        // During a long election, every server asks every voter, and those reads would prolong it.
+        // During a long election, the servers' reads would only prolong it.
         livenessPort.setLeaseAuthority((server, incarnation) ->
                 journal.hasLeader()
                         ? journal.renew(server, incarnation)

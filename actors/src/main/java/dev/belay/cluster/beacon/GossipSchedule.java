@@ -12,7 +12,7 @@ import org.apache.pekko.actor.Address;
  * Decides which members get this node's gossip at each of {@link GossipPacer}'s ticks.
  *
  * <p>Changes travel through the leader, which takes a few messages per member. With random gossip,
- * the reports of one failure in twenty nodes take thousands.
+ * every member's report of a failure is merged many times over.
  */
 final class GossipSchedule {
     static final int FIRST_RESEND_TICKS = 10;
