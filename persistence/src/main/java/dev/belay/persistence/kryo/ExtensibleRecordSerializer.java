@@ -106,7 +106,7 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         return version;
     }
 
-    private int countToWrite(Object[] values) {
+    int countToWrite(Object[] values) {
         int count = values.length;
         while (count > firstVersionCount
                 && Objects.equals(values[count - 1], defaults[count - 1])) {

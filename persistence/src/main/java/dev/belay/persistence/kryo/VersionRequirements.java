@@ -54,7 +54,9 @@ final class VersionRequirements {
                                 ? typeVersion
                                 : Math.max(typeVersion, serializer.requiredVersion(record));
                 var values = RecordLayout.of(record.getClass()).values(record);
-                yield Math.max(recordVersion, maxRequiredVersion(Arrays.stream(values)));
+                // An omitted component may have a type that older nodes lack.
+                int count = serializer == null ? values.length : serializer.countToWrite(values);
+                yield Math.max(recordVersion, maxRequiredVersion(Arrays.stream(values, 0, count)));
             }
             case Enum<?> constant -> introducedIn.getOrDefault(constant, ClusterVersion.FIRST);
             case null, default -> ClusterVersion.FIRST;
