@@ -49,7 +49,7 @@ static atomic_int threads;
 // --- Grants -------------------------------------------------------------------------------------------
 
 // Reads the file each time, so that a change takes effect before the node's next QMP command.
-static bool is_granted(const char *kind, const char *value) {
+static bool has_grant(const char *kind, bool (*covers)(const char *grant, const void *value), const void *value) {
     FILE *file = fopen(grants_path, "re");
     if (!file) return false;
     char *record = NULL;
@@ -59,11 +59,19 @@ static bool is_granted(const char *kind, const char *value) {
         char *rest = record;
         strsep(&rest, " ");
         const char *its_kind = strsep(&rest, " ");
-        found = rest && !strcmp(its_kind, kind) && !strcmp(rest, value);
+        found = rest && !strcmp(its_kind, kind) && covers(rest, value);
     }
     free(record);
     fclose(file);
     return found;
+}
+
+static bool is_same(const char *grant, const void *value) {
+    return !strcmp(grant, value);
+}
+
+static bool is_granted(const char *kind, const char *value) {
+    return has_grant(kind, is_same, value);
 }
 
 static bool may_open(const char *path, int flags) {
@@ -84,13 +92,28 @@ static bool is_granted_socket(const union target *to) {
     return to->any.sa_family == AF_UNIX && is_granted("socket", to->local.sun_path);
 }
 
+// The grant is "ADDRESS/PREFIX LOW-HIGH".
+static bool is_in_network(const char *grant, const void *value) {
+    const union target *to = value;
+    bool is_v4 = to->any.sa_family == AF_INET;
+    const unsigned char *address = is_v4 ? (const unsigned char *)&to->v4.sin_addr : to->v6.sin6_addr.s6_addr;
+    unsigned char network[16];
+    char text[INET6_ADDRSTRLEN];
+    int bits, low, high;
+    if (sscanf(grant, "%45[^/]/%3d %5d-%5d", text, &bits, &low, &high) != 4 || bits < 0 || bits > (is_v4 ? 32 : 128)
+        || inet_pton(to->any.sa_family, text, network) != 1) return false;
+    for (int bit = 0; bit < bits; bit++)
+        if ((address[bit / 8] ^ network[bit / 8]) & 0x80 >> bit % 8) return false;
+    return low <= port_of(to) && port_of(to) <= high;
+}
+
 static bool may_connect(const union target *to) {
     if (!is_tcp(to)) return is_granted_socket(to);
     char text[64], *end = text;
     if (to->any.sa_family == AF_INET) end += sprintf(end, "%s:", inet_ntoa(to->v4.sin_addr));
     else for (int i = 0; i < 8; i++) end += sprintf(end, "%x:", ntohs(to->v6.sin6_addr.s6_addr16[i]));
     sprintf(end, "%d", port_of(to));
-    if (is_granted("connect", text)) return true;
+    if (is_granted("connect", text) || has_grant("network", is_in_network, to)) return true;
     fprintf(stderr, BROKER_NAME ": denied a connection to %s\n", text);
     return false;
 }

@@ -437,6 +437,10 @@ confinement_allows_only_what_is_granted() {
   check "no new process" denied 'defined fork'
   check "no UDP" denied 'socket(U, PF_INET, SOCK_DGRAM, 0)'
   check "no connection" denied "$listen connect(C, getsockname(L))"
+  printf 'test network %s\0' '127.0.0.2/32 1-65535' '127.0.0.0/8 1-1023' '::/0 1-65535' >"$lab/grants"
+  check "nor one outside a granted subnet or port range" denied "$listen connect(C, getsockname(L))"
+  printf 'test network 126.0.0.0/7 1024-65535\0' >"$lab/grants"
+  check "a granted subnet can be reached" confined "$listen connect(C, getsockname(L)) or die"
   check "no TCP Fast Open" denied "$listen send(C, 1, 0x20000000, getsockname(L))"
   check "no well-known port" denied "$listen bind(C, sockaddr_in(999, INADDR_LOOPBACK))"
   check "the parent-death signal stays" denied 'syscall(157, 1, 0) == 0'

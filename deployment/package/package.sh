@@ -4,13 +4,14 @@
 
 package_help() {
   cat <<'HELP'
-usage: ./belay package [--out DIR] [--only deb,archive,image]
+usage: ./belay package [--out DIR] [--only deb,archive,image,ceph]
 
 Build self-contained packages from this checkout. Installing them needs no network or compiler.
 
   deb       belay_VERSION_amd64.deb, for Debian 12 or newer and derivatives
   archive   belay-VERSION-linux-x86_64.tar.xz, for other distributions; runs from any directory
   image     a Docker image, if Docker is running. BELAY_BASE_IMAGE names another Debian 13 image to build on
+  ceph      belay-ceph_VERSION_amd64.deb, the optional libraries for Ceph disks; built only if named
   stage     nothing but the staged files
 
   --out DIR     Output directory. Default: target/packages. The files for all formats are staged in DIR/stage
@@ -39,7 +40,7 @@ package_options() { # <words of the user…>
   done
   for form in ${package_forms//,/ }; do
     case $form in
-      deb | archive | image | stage) ;;
+      deb | archive | image | stage | ceph) ;;
       *) package_misused "Unknown format '$form'" ;;
     esac
   done
@@ -241,6 +242,20 @@ make_deb() {
   rm -rf "$tree"
 }
 
+make_ceph_deb() { # <file>
+  local tree=$packages/.ceph ceph
+  ceph=$("$root/deployment/ceph/build.sh")
+  rm -rf "$tree"
+  mkdir -p "$tree"/{DEBIAN,usr/lib}
+  cp -r "$ceph" "$tree/usr/lib/belay-ceph"
+  chmod -R u+rwX,go+rX,go-w "$tree"
+  sed -e "s/@VERSION@/$deb_version/" -e "s/@SIZE@/$(du -sk "$tree/usr" | cut -f 1)/" "$root/deployment/ceph/control" >"$tree/DEBIAN/control"
+  dpkg-deb --root-owner-group -Zzstd -z"${BELAY_PACKAGE_LEVEL:-15}" --build "$tree" "$1.new"
+  rm -f "$packages"/belay-ceph_*~snapshot*_amd64.deb
+  mv "$1.new" "$1"
+  rm -rf "$tree"
+}
+
 # All in one folder, whose units and example of a VM are for /opt/belay.
 make_archive() {
   local tree=$packages/.archive name=belay-$version
@@ -273,6 +288,11 @@ make_packages() {
   log=$packages/package.log
   stage=$packages/stage
   home=$stage/usr/lib/belay
+  if wanted ceph; then
+    quietly "building belay-ceph" "$log" make_ceph_deb "$packages/belay-ceph_${deb#belay_}"
+    echo "$packages/belay-ceph_${deb#belay_}"
+    [ "$package_forms" != ceph ] || return 0
+  fi
   make_stage
   if wanted deb; then
     quietly "building $deb" "$log" make_deb

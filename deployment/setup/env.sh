@@ -13,6 +13,7 @@
 #   need_backup  BELAY_SEAWEEDFS
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
 #   need_xen     BELAY_XEN
+#   need_storage BELAY_STORAGE, BELAY_CEPH
 #   need_release BELAY_RELEASE
 
 belay_deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
@@ -108,4 +109,10 @@ need_release() {
 need_xen() {
   [ -n "${BELAY_XEN:-}" ] || BELAY_XEN=$("$belay_deployment/guest/xen.sh") || exit
   export BELAY_XEN
+}
+
+need_storage() {
+  [ -n "${BELAY_STORAGE:-}" ] || BELAY_STORAGE=$("$belay_deployment/guest/storage.sh") || exit
+  [ -n "${BELAY_CEPH:-}" ] || BELAY_CEPH=$("$belay_deployment/ceph/build.sh") || exit
+  export BELAY_STORAGE BELAY_CEPH
 }

@@ -14,7 +14,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 needed=11.1
-recipe=qemu-$(tested_series qemu)-6 # the last number counts changes to this recipe
+recipe=qemu-$(tested_series qemu)-7 # the last number counts changes to this recipe
 programs="qemu-system-x86_64 qemu-storage-daemon qemu-img"
 packages=(qemu-system-x86 qemu-utils ovmf swtpm)
 
@@ -33,7 +33,8 @@ wrapper() { # <program> [argument that always goes first]…
   # shellcheck disable=SC2016,SC1003 # $here and $@ are the wrapper's own, and so is the backslash
   printf '%s\n' '#!/bin/sh' 'here=${0%/*}/..' 'libraries=$here/usr/lib/x86_64-linux-gnu' \
     'export QEMU_MODULE_DIR="$libraries/qemu"' \
-    'exec "$libraries/ld-linux-x86-64.so.2" --argv0 '"$program"' --inhibit-cache --library-path "$libraries" \' \
+    'exec "$libraries/ld-linux-x86-64.so.2" --argv0 '"$program"' --inhibit-cache \' \
+    '  --library-path "$libraries:${BELAY_CEPH:-/usr/lib/belay-ceph}/lib" \' \
     '  "$here/usr/bin/'"$program"'"'"${*:+ $*}"' "$@"'
 }
 
@@ -45,6 +46,13 @@ prefer_tested() {
 resolve() {
   prefer_tested
   debian_resolve "$debian_release-backports" "${packages[@]}"
+}
+
+# The driver must match QEMU's build. Ceph's large libraries are a package of their own: see ../ceph/README.md.
+add_ceph_driver() {
+  local modules=usr/lib/x86_64-linux-gnu/qemu
+  debian_unpack "$belay_staging/drivers" "$debian_release-backports" qemu-block-extra
+  cp "$belay_staging/drivers/$modules/block-rbd.so" "$copy/$modules/"
 }
 
 # Of all builds of UEFI, those stay that UefiFiles names.
@@ -64,6 +72,7 @@ fetch() {
   debian_closure "$copy" "$debian_release-backports" "${packages[@]}"
   (cd "$copy" && rm -rf etc var usr/sbin usr/share/man usr/share/locale usr/share/info)
   keep_uefi
+  add_ceph_driver
   # Whoever hands QEMU on has to hand these on with it.
   find "$copy/usr/share/doc" -type f ! -name copyright -delete
   mkdir "$copy/bin"

@@ -35,5 +35,5 @@ refresh() { # <script>
   [ "$(copies jdk)" = "$jdk" ] || rm -f "$target/.built"
 }
 
-for script in qemu.sh jdk.sh wg.sh wireguard.sh ../guest/build.sh; do refresh $script; done
+for script in qemu.sh jdk.sh wg.sh wireguard.sh ../guest/build.sh ../ceph/build.sh; do refresh $script; done
 say "the downloads in $belay_cache are refreshed"
