@@ -180,7 +180,7 @@ class LayeringTest {
                 "mirror",
                 "replication",
                 "replica",
-                "guest watchdog",
+                "guest watchdog storage",
                 "runtime",
                 "libvirt",
                 "disk",

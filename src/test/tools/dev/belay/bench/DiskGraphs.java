@@ -24,6 +24,7 @@ import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replication.PairQemuArguments;
@@ -87,6 +88,7 @@ final class DiskGraphs implements AutoCloseable {
                         .timeout(LockstepTestbed.TIMEOUT)
                         .pairs(PairSettings.DEFAULT)
                         .confinement(ConfinementSettings.DEFAULT)
+                        .storage(StorageSettings.DEFAULT)
                         .build();
         hypervisor = new QemuHypervisor(settings);
         try {

@@ -1,6 +1,5 @@
 package dev.belay.cluster;
 
-import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -35,11 +34,12 @@ public record BackupOwner(
     }
 
     /**
-     * Returns the disks that were added to the VM after the given backup. The result is empty if
-     * the journal does not record that backup.
+     * Returns the mirrored disks that were added to the VM after the given backup. The result is
+     * empty if the journal does not record that backup.
      */
     public List<String> disksNotIn(String backupName) {
-        var currentDisks = BackupSources.diskNames(spec);
+        var currentDisks =
+                spec.mirroredDiskIndexes().stream().map(i -> spec.disks().get(i).name()).toList();
         var savedDisks = diskNamesByBackup.getOrDefault(backupName, currentDisks);
         return currentDisks.stream().filter(disk -> !savedDisks.contains(disk)).toList();
     }

@@ -325,6 +325,9 @@ public sealed interface VmInput {
     @WireName("HoldDisks")
     record BeginDiskJob(DiskJob job) implements Request {}
 
+    /** Records what the servers found out about the shared disks while this replica ran. */
+    record ReportSharedDisks(ReplicaId replica, SharedDiskStatus status) implements Request {}
+
     @WireName("DiskJobOver")
     record DiskJobFinished(DiskJob job) implements VmInput {}
 

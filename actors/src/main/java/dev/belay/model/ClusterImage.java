@@ -41,10 +41,10 @@ public record ClusterImage(
 
     /**
      * Returns whether a path in a VM spec refers to a cluster image rather than to a file on a
-     * server.
+     * server, a Ceph image or a LUN.
      */
     public static boolean isClusterImage(String path) {
-        return !path.startsWith("/");
+        return !path.startsWith("/") && !path.contains(":");
     }
 
     /** Returns the image name if {@code path} is a reference, and otherwise the path itself. */

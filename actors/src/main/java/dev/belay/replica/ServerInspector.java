@@ -3,6 +3,7 @@ package dev.belay.replica;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -44,6 +45,14 @@ public interface ServerInspector {
      */
     CompletionStage<List<String>> recheckEligibility(VmSpec spec);
 
+    CompletionStage<SharedDiskReport> inspectSharedDisks(SharedDiskProbe probe);
+
+    /** Tells {@code belay doctor} which shared disks to check. This method blocks. */
+    void publishSharedDisks(List<String> paths);
+
+    /** Makes a new disk on shared storage. The returned channel reports progress. */
+    CompletionStage<DataChannel> writeSharedDisk(SharedDiskCopy copy);
+
     /** Lists the files of mirrored disks on this server, including orphaned disks. */
     CompletionStage<List<DiskFile>> diskFiles();
 
@@ -69,8 +78,8 @@ public interface ServerInspector {
     CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint);
 
     /**
-     * Starts a point-in-time backup of a VM's mirrored disks. The returned channel reports
-     * progress. A failure carries a user-facing message.
+     * Starts a point-in-time backup of a VM's disks. The returned channel reports progress. A
+     * failure carries a user-facing message.
      */
     CompletionStage<DataChannel> backUp(BackupJob job);
 

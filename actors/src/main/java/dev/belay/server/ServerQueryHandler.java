@@ -1,6 +1,7 @@
 package dev.belay.server;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -22,6 +23,8 @@ import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ServerInspector;
+import dev.belay.replica.SharedDiskCopy;
+import dev.belay.replica.SharedDiskProbe;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -107,6 +110,26 @@ public final class ServerQueryHandler {
     }
 
     public record DiskCopyInspected(DiskCopyStatus status) implements Response {}
+
+    public record InspectSharedDisks(SharedDiskProbe probe, ActorRef<SharedDisksInspected> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            context.inspector()
+                    .inspectSharedDisks(probe)
+                    .thenAccept(report -> replyTo.tell(new SharedDisksInspected(report)));
+        }
+    }
+
+    public record SharedDisksInspected(SharedDiskReport report) implements Response {}
+
+    public record WriteSharedDisk(SharedDiskCopy copy, ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(context.inspector().writeSharedDisk(copy), replyTo, context);
+        }
+    }
 
     /** Permanently deletes an orphaned disk file at an operator's request. */
     public record RemoveDisk(DiskFile file, ActorRef<RemovalResult> replyTo)

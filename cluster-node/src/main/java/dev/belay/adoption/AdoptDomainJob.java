@@ -5,6 +5,7 @@ import dev.belay.importer.VmMapping;
 import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.DiskLocation;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
@@ -15,6 +16,7 @@ import dev.belay.qemu.libvirt.LibvirtHook;
 import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.libvirt.Virsh;
+import dev.belay.qemu.storage.SharedDiskInspector;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -77,9 +79,9 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             boolean isMirrored = DiskTransfer.mirrorsGuestDisks(spec);
             context.warn(
                     "libvirt's own backups and snapshots do not work on an adopted VM. "
-                            + (isMirrored
-                                    ? "Use belay vm backup."
-                                    : "Back it up on the storage or in the guest."));
+                            + (spec.runsOnXen()
+                                    ? "Back it up on the storage or in the guest."
+                                    : "Use belay vm backup."));
             return "%1$s is adopted at level %2$s and is stopped.%3$s Start it with: belay vm start %1$s"
                     .formatted(
                             spec.name(),
@@ -145,7 +147,17 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
      */
     private void warnAboutLocalDisks(VmSpec spec) throws IOException {
         for (int index : DiskFiles.writableSharedDiskIndexes(spec)) {
-            var file = DiskTransfer.pathOf(spec.disks().get(index));
+            var disk = spec.disks().get(index);
+            if (disk.isOn(DiskLocation.BlockDevice.class)) {
+                context.warn(
+                        "Disk '%s' is a block device without reservations, so a failover waits for a fence agent or for belay server confirm-off."
+                                .formatted(disk.name()));
+                continue;
+            }
+            SharedDiskInspector.findMountHazard(context.staging().settings(), disk)
+                    .map(hazard -> hazard + " Until then, the VM is not protected.")
+                    .ifPresent(context::warn);
+            var file = DiskTransfer.pathOf(disk);
             var fileSystemType = Files.getFileStore(file).type();
             if (Set.of("ext4", "xfs", "btrfs", "zfs").contains(fileSystemType)) {
                 context.warn(

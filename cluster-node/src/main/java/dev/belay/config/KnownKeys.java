@@ -79,7 +79,10 @@ final class KnownKeys {
                 "lease.change-terms",
                 "mirror.drop-slow",
                 "qemu.confine");
-        register(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
+        register(SettingType.oneOf("prove", "trust"), "lockstep.preflight", "storage.file-locks");
+        register(SettingType.any(), "storage.ceph.config", "storage.ceph.keyring");
+        register(SettingType.cephUser(), "storage.ceph.user");
+        register(SettingType.subnets(), "storage.ceph.networks");
         register(DurationSetting.typicallyMinutesOrHours(), "calm.cool-down");
         register(
                 DurationSetting.typicallySeconds(),

@@ -13,6 +13,7 @@ import dev.belay.model.LeaseTerms;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.host.XenHost;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -276,7 +277,23 @@ public final class NodeSettings {
                         mirrorHeartbeatTimeout(),
                         lockstepHeartbeatTimeout(),
                         preflightCacheDir()),
-                new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()));
+                new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()),
+                storage());
+    }
+
+    private StorageSettings storage() {
+        var user = stringValue("storage.ceph.user");
+        var config = Path.of(stringValue("storage.ceph.config")).toAbsolutePath();
+        var keyring = stringValue("storage.ceph.keyring");
+        return new StorageSettings(
+                stringValue("storage.file-locks").equals("trust"),
+                config,
+                user,
+                keyring.isBlank()
+                        ? config.resolveSibling("ceph.client.%s.keyring".formatted(user))
+                        : Path.of(keyring).toAbsolutePath(),
+                List.of(stringValue("storage.ceph.networks").strip().split("[,\\s]+", -1)),
+                StorageSettings.DEFAULT.cephPackage());
     }
 
     private List<Path> pathsHiddenFromQemu() {
@@ -284,6 +301,7 @@ public final class NodeSettings {
                         Stream.of("journal", "tunnel", "endpoint.p12").map(dataDir()::resolve),
                         Stream.of(
                                         "/etc/belay",
+                                        storage().cephKeyring().toString(),
                                         stringValue("http.token-file"),
                                         stringValue("http.certificate-key"))
                                 .filter(path -> !path.isBlank())

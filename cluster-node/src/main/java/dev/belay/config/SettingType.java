@@ -1,9 +1,11 @@
 package dev.belay.config;
 
+import java.net.InetAddress;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Defines the valid values of a setting. */
 @FunctionalInterface
@@ -64,6 +66,39 @@ interface SettingType {
                         : Optional.of(
                                 "must be email addresses such as \"ops@example.org, boss@example.org\", not "
                                         + ConfigErrors.quote(text));
+    }
+
+    static SettingType cephUser() {
+        return text ->
+                text.matches("(?!client\\.)[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}")
+                        ? Optional.empty()
+                        : Optional.of(
+                                "must be a Ceph user without the prefix \"client.\", not "
+                                        + ConfigErrors.quote(text));
+    }
+
+    /** Accepts a comma-separated list of subnets. */
+    static SettingType subnets() {
+        return text ->
+                Stream.of(text.strip().split("[,\\s]+", -1)).allMatch(SettingType::isSubnet)
+                        ? Optional.empty()
+                        : Optional.of(
+                                "must be subnets such as \"10.0.5.0/24, fd00::/64\", not "
+                                        + ConfigErrors.quote(text));
+    }
+
+    private static boolean isSubnet(String text) {
+        var parts =
+                Pattern.compile("(\\d+(?:\\.\\d+){3}|[\\p{XDigit}:]*:[\\p{XDigit}:]*)/(\\d{1,3})")
+                        .matcher(text);
+        try {
+            return parts.matches()
+                    && Integer.parseInt(parts.group(2))
+                            <= InetAddress.ofLiteral(parts.group(1)).getAddress().length
+                                    * Byte.SIZE;
+        } catch (IllegalArgumentException _) {
+            return false;
+        }
     }
 
     static SettingType onOrOff() {

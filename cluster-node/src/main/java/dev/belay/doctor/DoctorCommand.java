@@ -103,6 +103,7 @@ public final class DoctorCommand implements Callable<Integer> {
                             context.qemuSettings(), settings.settingThatRequiresKvm()));
             checks.add(new ConfinementCheck(context.qemuSettings()));
             checks.add(new TunDeviceCheck());
+            checks.add(new SharedStorageCheck(context.qemuSettings()));
             checks.add(new LibvirtCheck(context.qemuSettings().serverName()));
             var installation = new QemuInstallation(context.qemuSettings());
             checks.add(

@@ -25,6 +25,7 @@ import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.GuestHealthTask;
+import dev.belay.feature.vm.SharedDiskMonitor;
 import dev.belay.feature.vm.VmFeature;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
@@ -108,7 +109,11 @@ final class Features {
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
         addAndStart(LinkFeature.of(node, dependencies.links(), dependencies.tunnel()));
         addAndStart(ImageFeature.of(node));
-        addAndStart(new Feature(VmFeature::resources, GuestHealthTask.of(node)));
+        addAndStart(
+                new Feature(
+                        VmFeature::resources,
+                        GuestHealthTask.of(node),
+                        SharedDiskMonitor.createTask(node)));
         var stagingArea =
                 dependencies
                         .bulkQueue()

@@ -7,6 +7,7 @@ import dev.belay.model.VmName;
 import dev.belay.os.Threads;
 import dev.belay.qemu.backup.Backup;
 import dev.belay.qemu.backup.BackupSource;
+import dev.belay.qemu.backup.OfflineSharedSource;
 import dev.belay.qemu.backup.OfflineSource;
 import dev.belay.qemu.backup.SnapshotSource;
 import dev.belay.qemu.replica.Replica;
@@ -174,8 +175,12 @@ final class BackupLauncher {
                                                         releaseDisks));
                                     }
                                 });
-        return Optional.ofNullable(source.get())
-                .orElseThrow(() -> startingOrStoppingError(disks.vm()));
+        var mirroredDisks =
+                Optional.ofNullable(source.get())
+                        .orElseThrow(() -> startingOrStoppingError(disks.vm()));
+        return disks.spec().hasWritableSharedDisk()
+                ? new OfflineSharedSource(context.settings(), disks.spec(), mirroredDisks)
+                : mirroredDisks;
     }
 
     private static HypervisorException startingOrStoppingError(VmName vm) {

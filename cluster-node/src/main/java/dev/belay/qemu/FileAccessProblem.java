@@ -1,6 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.os.Tool;
+import dev.belay.qemu.storage.BlockDevices;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -15,11 +16,6 @@ import java.util.stream.Stream;
 final class FileAccessProblem {
     private static final List<Path> PER_PROCESS_PATHS =
             List.of(Path.of("/proc"), Path.of("/dev/fd"), Path.of("/dev/stdin"));
-
-    /** The bits of a file's mode that hold the file type ({@code S_IFMT} in inode(7)). */
-    private static final int FILE_TYPE_MASK = 0xF000;
-
-    private static final int BLOCK_DEVICE_TYPE = 0x6000;
 
     private FileAccessProblem() {}
 
@@ -41,7 +37,7 @@ final class FileAccessProblem {
         if (Files.isDirectory(file)) {
             return Optional.of(subject + " is a directory. Specify a file.");
         }
-        if (!Files.isRegularFile(file) && !isBlockDevice(file)) {
+        if (!Files.isRegularFile(file) && !BlockDevices.isBlockDevice(file)) {
             return Optional.of(
                     subject
                             + " is a pipe or other special file. Save its contents to a regular file.");
@@ -54,15 +50,6 @@ final class FileAccessProblem {
                                         subject,
                                         describeOwner(file),
                                         Tool.shellQuote(file.toString())));
-    }
-
-    private static boolean isBlockDevice(Path file) {
-        try {
-            return ((Integer) Files.getAttribute(file, "unix:mode") & FILE_TYPE_MASK)
-                    == BLOCK_DEVICE_TYPE;
-        } catch (IOException e) {
-            return false;
-        }
     }
 
     private static String explainMissing(Path file) {

@@ -54,7 +54,7 @@ record HypervisorContext(
                 tapNames,
                 packetFilter,
                 diskCopies,
-                new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()),
+                new ReplicaCleaner(packetFilter, diskCopies, settings),
                 new GrantedLeases(settings.killBudget()),
                 new VmWorkQueue(),
                 bulkQueue,

@@ -98,7 +98,8 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             nodeSettings.sharedDiskPause(),
                             nodeSettings.timeout(),
                             PairSettings.SELF_TEST,
-                            nodeSettings.confinement());
+                            nodeSettings.confinement(),
+                            nodeSettings.storage());
             // Cleanup finds tap devices by a short hash of the server name. Try names until the
             // trial's hash differs from the node's. Otherwise, cleanup would delete the tap devices
             // of real VMs.

@@ -3,10 +3,12 @@ package dev.belay.qemu;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.placement.StartReadiness;
+import dev.belay.job.ProgressChannel;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -21,6 +23,9 @@ import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ConsoleLogs;
+import dev.belay.qemu.storage.CheckedDisks;
+import dev.belay.qemu.storage.SharedDiskInspector;
+import dev.belay.qemu.storage.SharedDiskWriter;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
@@ -33,6 +38,8 @@ import dev.belay.replica.ImageStore;
 import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ServerInspector;
+import dev.belay.replica.SharedDiskCopy;
+import dev.belay.replica.SharedDiskProbe;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -62,6 +69,7 @@ final class QemuServerInspector implements ServerInspector {
     private final QemuProber prober;
     private final SpecCheckCache specCheckCache;
     private final DiskCopyInventory inventory;
+    private final SharedDiskInspector sharedDiskInspector;
     private final PairRegistry pairs;
     private final PairSyncManager syncManager;
     private final ReplicaLauncher replicaLauncher;
@@ -85,6 +93,7 @@ final class QemuServerInspector implements ServerInspector {
         this.prober = prober;
         this.specCheckCache = new SpecCheckCache(context.specCheck()::problems, System::nanoTime);
         this.inventory = new DiskCopyInventory(context.settings());
+        this.sharedDiskInspector = new SharedDiskInspector(context.settings());
         this.pairs = pairs;
         this.backupLauncher = new BackupLauncher(context, pairs);
         this.syncManager = syncManager;
@@ -238,6 +247,27 @@ final class QemuServerInspector implements ServerInspector {
                         && context.configuredInstallation().hasAllExecutables()
                 ? List.of()
                 : context.configuredInstallation().prerequisiteMessages();
+    }
+
+    @Override
+    public CompletionStage<SharedDiskReport> inspectSharedDisks(SharedDiskProbe probe) {
+        return sharedDiskInspector.inspect(probe);
+    }
+
+    @Override
+    public void publishSharedDisks(List<String> paths) {
+        try {
+            new CheckedDisks(context.settings()).save(paths);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public CompletionStage<DataChannel> writeSharedDisk(SharedDiskCopy copy) {
+        return CompletableFuture.completedFuture(
+                new ProgressChannel(
+                        SharedDiskWriter.createJob(context.settings(), context.bulkQueue(), copy)));
     }
 
     @Override

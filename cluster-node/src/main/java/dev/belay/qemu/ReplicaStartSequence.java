@@ -42,12 +42,15 @@ import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.UnflushedOverlays;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.runtime.StuckQemu;
+import dev.belay.qemu.storage.DiskStorage;
+import dev.belay.qemu.storage.SharedDisks;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -168,6 +171,7 @@ final class ReplicaStartSequence {
             // crash recovery can find anything created below.
             replica.saveManifest(replica.manifest());
             StuckQemu.requireExited(replica.files());
+            sharedDisks().requireSupportedBy(clusterVersion);
             confined = confinement.shouldConfine();
             steps.run();
         } catch (IOException | RuntimeException | Error e) {
@@ -229,6 +233,7 @@ final class ReplicaStartSequence {
                                         replica.files(),
                                         replica.taps(),
                                         replica.manifest().nbdPort()));
+        sharedDisks().recordWriter();
         BootIndexes.restoreRegularOrderAtNextReset(spec, qmp, GUEST_RESUME_TIMEOUT);
         throwIfAborted.run();
         packetFilter.allowOutputAndWait(replica.taps(), leaseDeadline.getAsLong());
@@ -281,6 +286,7 @@ final class ReplicaStartSequence {
                 prepareDisksNowOrDefer(history),
                 allDiskIndexes(spec),
                 diskLockTimeout(history));
+        sharedDisks().recordWriter();
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
         packetFilter.uninstall(replica.taps());
@@ -335,13 +341,30 @@ final class ReplicaStartSequence {
                         baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),
                 DiskFiles.concurrentlyOpenableIndexes(spec));
         fileAccess.allowDisks(DiskFiles.writableSharedDiskIndexes(spec));
-        var qmp = launchTargetQemu(diskFiles.sizesOfDisksOpenedAfterMigration(spec));
+        var qmp = launchTargetQemu(sizesOfDisksOpenedAfterMigration());
         throwIfAborted.run();
         offerIncrementalResync(storageQmp(), PairPurpose.MIGRATION);
         markPrepared(
                 primary,
                 new MigrationTarget(settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
                         .listen());
+    }
+
+    private Map<Integer, Long> sizesOfDisksOpenedAfterMigration() {
+        var spec = replica.spec();
+        var sizes = new HashMap<Integer, Long>();
+        for (int index : DiskFiles.indexesOpenedAfterMigration(spec)) {
+            var disk = spec.disks().get(index);
+            sizes.put(
+                    index,
+                    DiskStorage.of(settings, spec.name(), disk, replica.replicaId().epoch())
+                            .sizeBytes(disk));
+        }
+        return sizes;
+    }
+
+    private SharedDisks sharedDisks() {
+        return new SharedDisks(settings, replica.replicaId(), replica.spec());
     }
 
     /** Sets up storage and network for a QEMU that receives its guest from another server. */
@@ -547,13 +570,8 @@ final class ReplicaStartSequence {
         var port =
                 lockTimeout.isPositive()
                         ? storage.listenAndExportWhenUnlocked(
-                                replicaId,
-                                spec,
-                                diskFiles,
-                                exportedDiskIndexes,
-                                lockTimeout,
-                                throwIfAborted)
-                        : storage.listenAndExport(replicaId, spec, diskFiles, exportedDiskIndexes);
+                                replicaId, spec, exportedDiskIndexes, lockTimeout, throwIfAborted)
+                        : storage.listenAndExport(replicaId, spec, exportedDiskIndexes);
         replica.saveManifest(replica.manifest().withNbdPort(port));
     }
 

@@ -13,6 +13,7 @@ import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.disk.DiskCopySpace;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.disk.ImportedDisks;
+import dev.belay.qemu.host.Mounts;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageCheck;
 import dev.belay.qemu.libvirt.DomainCheck;
@@ -22,6 +23,7 @@ import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.storage.DiskStorage;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -128,6 +130,10 @@ public final class SpecCheck {
             } else if (disk.sizeMiB() <= 0) {
                 problems.add("Disk '" + disk.name() + "' needs an image or a size.");
             }
+        } else if (disk.isOnCephOrLun()) {
+            if (disk.kind() != DiskKind.SHARED || !disk.format().equals("raw")) {
+                problems.add("Disk '" + disk.name() + "' must be a shared disk in raw format.");
+            }
         } else if (!Path.of(disk.path().get()).isAbsolute()) {
             problems.add("Disk '" + disk.name() + "' needs an absolute path.");
         }
@@ -211,6 +217,10 @@ public final class SpecCheck {
             }
         }
         for (var disk : spec.disks()) {
+            if (disk.isOnCephOrLun()) {
+                checkStorage(disk, problems);
+                continue;
+            }
             disk.path().ifPresent(path -> checkImage(disk, path, problems));
             if (disk.path().filter(path -> isInVmDiskDirectory(spec, path)).isPresent()) {
                 problems.add(
@@ -240,7 +250,9 @@ public final class SpecCheck {
         var warnings = new ArrayList<>(spanningTreeWarnings(spec));
         if (problems.isEmpty()) {
             for (var disk : spec.disks()) {
-                checkNewDisk(spec.name(), withDetectedFormat(disk), problems, warnings);
+                if (!disk.isOnCephOrLun()) {
+                    checkNewDisk(spec.name(), withDetectedFormat(disk), problems, warnings);
+                }
             }
             diskSpace.spaceProblemForRestore(spec).ifPresent(problems::add);
             checkBootDiskMatchesFirmware(spec, problems, warnings);
@@ -271,7 +283,10 @@ public final class SpecCheck {
             VmSpec spec, List<String> problems, List<String> warnings) {
         if (spec.kernelBoot().isPresent()
                 || spec.adopted().isPresent()
-                || BootOrder.firstAttachedDisk(spec).flatMap(DiskSpec::path).isEmpty()) {
+                || BootOrder.firstAttachedDisk(spec)
+                        .filter(disk -> !disk.isOnCephOrLun())
+                        .flatMap(DiskSpec::path)
+                        .isEmpty()) {
             return;
         }
         var disk = withDetectedFormat(BootOrder.firstAttachedDisk(spec).orElseThrow());
@@ -368,9 +383,29 @@ public final class SpecCheck {
         return problem.isEmpty();
     }
 
+    private boolean checkStorage(DiskSpec disk, List<String> problems) {
+        var storage = DiskStorage.of(settings, disk);
+        try {
+            storage.check(disk);
+            return true;
+        } catch (HypervisorException e) {
+            problems.add(
+                    "Disk '%s' (%s) cannot be used. %s"
+                            .formatted(disk.name(), storage, e.getMessage()));
+            return false;
+        }
+    }
+
     private void checkImage(DiskSpec disk, String path, List<String> problems) {
         var description = "file for disk '" + disk.name() + "' at";
         if (!checkReadable(description, path, problems)) {
+            Mounts.read()
+                    .findMissingMount(Path.of(path))
+                    .map("%1$s is not mounted. Run: mount %1$s"::formatted)
+                    .ifPresent(problems::add);
+            return;
+        }
+        if (!disk.kind().isCreatedByBelay() && !checkStorage(disk, problems)) {
             return;
         }
         if (disk.writesToPath() && !Files.isWritable(Path.of(path))) {

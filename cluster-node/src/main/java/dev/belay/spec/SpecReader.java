@@ -17,6 +17,7 @@ import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskLocation;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
@@ -314,9 +315,7 @@ public final class SpecReader {
             disk.addError("kind", "missing; expected " + EnumChoice.DISK_KIND.describeOptions());
         }
         var kind = explicitKind.orElse(DiskKind.SHARED);
-        // A specification from a backup may use "path" for the name of an image that the cluster
-        // stores.
-        var path = readLocation(disk, "path", isApiOutput || kind.isCreatedByBelay());
+        var path = readDiskPath(disk, kind);
         var image = readImage(disk, "image");
         if (disk.has("path") && disk.has("image")) {
             disk.addError("image", "specify either path or image, not both");
@@ -336,6 +335,12 @@ public final class SpecReader {
         var sizeMiB = readSize(disk, kind, hasFile || bus == DiskBus.FLASH);
         var source = path.or(() -> image);
         var format = readFormat(disk, source);
+        if (path.filter(DiskLocation::hasScheme).isPresent()) {
+            if (format.equals("qcow2")) {
+                disk.addError("format", "must be raw for a Ceph image or a LUN");
+            }
+            format = "raw";
+        }
         boolean readOnly = disk.flag("readOnly", false);
         if (readOnly && kind.isCreatedByBelay()) {
             disk.addError(
@@ -355,6 +360,29 @@ public final class SpecReader {
         disk.rejectUnknownFields();
         return new DiskSpec(
                 name, kind, source, format, sizeMiB, readOnly, bus, fastPath, preallocate);
+    }
+
+    private Optional<String> readDiskPath(FieldReader disk, DiskKind kind) {
+        var text = disk.text("path", MAX_PATH_LENGTH);
+        if (text.isEmpty()) {
+            return text;
+        }
+        if (!DiskLocation.hasScheme(text.get())) {
+            // A specification from a backup may use "path" for the name of an image that the
+            // cluster stores.
+            return readLocation(disk, "path", isApiOutput || kind.isCreatedByBelay());
+        }
+        if (kind != DiskKind.SHARED) {
+            disk.addError("path", "a Ceph image or a LUN needs kind: shared");
+        } else if (DiskLocation.parse(text.get()).isEmpty()) {
+            disk.addError(
+                    "path",
+                    "expected %s, but got '%s'"
+                            .formatted(
+                                    DiskLocation.expectedForm(text.get()),
+                                    FieldReader.toDisplayText(text.get())));
+        }
+        return text;
     }
 
     private static int readSize(FieldReader disk, DiskKind kind, boolean hasFile) {

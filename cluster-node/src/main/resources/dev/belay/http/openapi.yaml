@@ -351,7 +351,7 @@ paths:
       tags: [VMs]
       operationId: backUpVm
       x-role: operator
-      summary: Back up a VM's mirrored disks
+      summary: Back up a VM's mirrored and shared disks
       description: >-
         Works for running and stopped VMs at any level, and reads from the mirror or secondary if there is one. The
         response streams JSON lines: percent for progress, then either done with server and folder, or error. Closing
@@ -822,6 +822,34 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /disks/shared:
+    post:
+      tags: [VMs]
+      operationId: writeSharedDisks
+      x-role: operator
+      summary: Copy the images of a specification's mirrored disks to new disks on shared storage
+      description: >-
+        Requires the operator role for all VMs. Overwrites nothing and creates no VM. The last line has the
+        specification with the new disks, for POST /vms.
+      parameters:
+        - {$ref: '#/components/parameters/storage'}
+        - {name: like, in: query, description: The original VM, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Specification'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/Specification'}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/SharedDiskStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
   /servers:
@@ -1616,7 +1644,7 @@ paths:
       tags: [VMs]
       operationId: snapshotVm
       x-role: operator
-      summary: Take a snapshot of a VM's mirrored disks
+      summary: Take a snapshot of a VM's mirrored and shared disks
       description: >-
         The response begins once the point in time is fixed.
       parameters:
@@ -1641,6 +1669,7 @@ paths:
         Verifies it first. The last line means that the revert is stored; the VM is then powered off and, if it was running, started again.
       parameters:
         - {name: to, in: query, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}
+        - {$ref: '#/components/parameters/storage'}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
         '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
@@ -1676,6 +1705,7 @@ paths:
         - {name: vmId, in: query, description: 'Selects a deleted VM with this name, as listed by GET /backups/deleted', schema: {type: string}}
         - {name: from, in: query, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}
         - {name: as, in: query, description: Another name. The VM then gets new MAC addresses and a new UUID, schema: {type: string}}
+        - {$ref: '#/components/parameters/storage'}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
         '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
@@ -1697,6 +1727,7 @@ paths:
       parameters:
         - {name: as, in: query, required: true, description: The name of the copy, schema: {type: string}}
         - {name: from, in: query, description: A snapshot or backup. Defaults to a new snapshot, schema: {type: string}}
+        - {$ref: '#/components/parameters/storage'}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
         '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
@@ -1864,6 +1895,7 @@ components:
     token: {type: http, scheme: bearer, description: 'A session token, a token from belay token create, or the contents of the node''s belay.http.token-file'}
   parameters:
     vm: {name: name, in: path, required: true, description: The VM name, schema: {$ref: '#/components/schemas/VmName'}}
+    storage: {name: storage, in: query, description: 'Where the new disks go, as [DISK=]LOCATION separated by commas. LOCATION is mirrored, a directory on shared storage, rbd:POOL, or a blank LUN as lun:WWID. By default, a disk goes beside the shared disk of the same name that the original VM has, or is mirrored. Requires the operator role for all VMs', schema: {type: string, maxLength: 4096}}
     account: {name: name, in: path, required: true, description: The user or token name, schema: {type: string}}
     server: {name: name, in: path, required: true, description: The node name, schema: {type: string}}
     image: {name: name, in: path, required: true, description: The image name, schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,59}$'}}
@@ -2031,6 +2063,7 @@ components:
         system: {type: string, description: linux or windows. Required if the source does not say}
         networks: {type: array, maxItems: 256, items: {type: string}, description: 'Each is [SOURCE=]BRIDGE[:VLAN]'}
         disks: {type: array, maxItems: 256, items: {type: string}, description: 'Each is [ID=]PATH, with an absolute path'}
+        storage: {type: string, description: 'Where the disks go, as [DISK=]LOCATION separated by commas. LOCATION is mirrored (the default), a directory on shared storage, rbd:POOL, or a blank LUN as lun:WWID'}
     Adoption:
       type: object
       required: [domain]
@@ -2248,6 +2281,17 @@ components:
         warning: {type: string}
         error: {type: string}
         name: {type: string, description: The VM}
+    SharedDiskStep:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        percent: {type: integer, format: int32}
+        bytes: {type: integer, format: int64, description: Completed of the current disk}
+        totalBytes: {type: integer, format: int64, description: The data on the current disk}
+        waitingFor: {type: string, description: The work that must finish first}
+        error: {type: string}
+        specification: {$ref: '#/components/schemas/Specification'}
     BackupStep:
       type: object
       required: [done]

@@ -286,11 +286,11 @@ class CliTest {
     }
 
     @Test
-    void rejectsBackupScheduleWhenVmHasNoMirroredDisk() {
+    void rejectsBackupScheduleWhenVmHasNoDiskToBackUp() {
         belay("vm create -f " + specFile);
 
         assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
-        assertThat(err()).contains("no mirrored disk");
+        assertThat(err()).contains("no mirrored or writable shared disk");
     }
 
     @Test

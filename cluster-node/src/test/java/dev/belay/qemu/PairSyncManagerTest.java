@@ -61,7 +61,7 @@ class PairSyncManagerTest {
                 new Replica(
                         manifest,
                         files,
-                        new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()),
+                        new ReplicaCleaner(packetFilter, diskCopies, settings),
                         _ -> {});
     }
 

@@ -328,6 +328,26 @@ class SpecParserTest {
                                         .doesNotContain("\n", "\0"));
     }
 
+    @Test
+    void cephImageAndLunAreRawSharedDisks() {
+        var vm = "{name: web, memoryMiB: 64, disks: [{name: root, %s}]}";
+
+        assertThat(
+                        parseValid(vm.formatted("kind: shared, path: 'rbd:vms/web'"))
+                                .disks()
+                                .getFirst()
+                                .format())
+                .isEqualTo("raw");
+        for (var fields :
+                List.of(
+                        "kind: local, path: 'rbd:vms/web'",
+                        "kind: shared, path: 'rbd:vms/web:conf=/x'",
+                        "kind: shared, path: 'lun:sdb'",
+                        "kind: shared, path: 'rbd:vms/web', format: qcow2")) {
+            assertThat(errorsIn(vm.formatted(fields))).as(fields).hasSize(1);
+        }
+    }
+
     private static VmSpec parseValid(String yaml) {
         var result = SpecParser.parse(yaml, Syntax.YAML);
         assertThat(result).isInstanceOf(Parsed.class);

@@ -5,6 +5,7 @@ import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -31,6 +32,8 @@ import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.Replicas;
 import dev.belay.replica.ServerInspector;
+import dev.belay.replica.SharedDiskCopy;
+import dev.belay.replica.SharedDiskProbe;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -125,6 +128,21 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     public CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no " + endpoint.displayName(), false));
+    }
+
+    @Override
+    public CompletionStage<SharedDiskReport> inspectSharedDisks(SharedDiskProbe probe) {
+        return CompletableFuture.completedFuture(
+                new SharedDiskReport(List.of(), List.of(), List.of(), Duration.ZERO, true));
+    }
+
+    @Override
+    public void publishSharedDisks(List<String> paths) {}
+
+    @Override
+    public CompletionStage<DataChannel> writeSharedDisk(SharedDiskCopy copy) {
+        return CompletableFuture.failedFuture(
+                new HypervisorException("A simulated server has no storage", false));
     }
 
     @Override

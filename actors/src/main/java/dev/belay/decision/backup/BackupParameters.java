@@ -1,7 +1,6 @@
 package dev.belay.decision.backup;
 
 import dev.belay.model.WireName;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 import java.util.Set;
@@ -30,17 +29,31 @@ public record BackupParameters(
         protectedDirectories = Set.copyOf(protectedDirectories);
     }
 
+    /** QEMU's writes to a shared disk on the fast path would bypass the snapshot. */
+    public static Optional<String> reasonToStopFirst(VmSpec spec) {
+        return spec.disks().stream()
+                .filter(disk -> disk.fastPath() && disk.isWritableShared())
+                .findFirst()
+                .map(_ ->
+                        "A shared disk with fastPath can be backed up only while its VM is stopped. Stop it, or turn fastPath off.");
+    }
+
     /** Returns the reason why the VM cannot be backed up, or empty if it can. */
     public static Optional<String> unsupportedReason(VmSpec spec) {
+        if (spec.runsOnXen()) {
+            return Optional.of(
+                    "Belay cannot back up a Xen guest. Back it up on the storage or in the guest.");
+        }
         return spec.disks().stream()
-                .filter(disk -> disk.writesToPath() && disk.kind() != DiskKind.MIRRORED)
+                .filter(disk -> disk.writesToPath() && !disk.isBackedUp())
                 .findFirst()
                 .map(disk ->
-                        "Belay backs up only mirrored disks, but '%s' is a shared or local disk. Stop the VM and copy that file manually."
+                        "Belay backs up only mirrored and shared disks, but '%s' is a local disk. Stop the VM and copy that file manually."
                                 .formatted(disk.name()))
                 .or(() ->
-                        spec.isMirrored()
+                        !spec.backedUpDiskIndexes().isEmpty()
                                 ? Optional.empty()
-                                : Optional.of("The VM has no mirrored disk to back up."));
+                                : Optional.of(
+                                        "The VM has no mirrored or writable shared disk to back up."));
     }
 }

@@ -41,7 +41,7 @@ public final class BackupSources {
 
     /** Returns the names of the disks that a backup of this VM contains. */
     public static List<String> diskNames(VmSpec spec) {
-        return mirroredDisks(spec).map(DiskSpec::name).toList();
+        return spec.disks().stream().filter(DiskSpec::isBackedUp).map(DiskSpec::name).toList();
     }
 
     private static Stream<DiskSpec> mirroredDisks(VmSpec spec) {

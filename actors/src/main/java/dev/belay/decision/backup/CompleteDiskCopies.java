@@ -1,8 +1,11 @@
 package dev.belay.decision.backup;
 
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ReplicaId;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -16,7 +19,32 @@ public final class CompleteDiskCopies {
      * Returns the complete copies, starting with the mirror's or lockstep secondary's. The
      * primary's copy is omitted while the VM runs on its mirror's disks.
      */
-    public static List<BackupJob.Disks> of(VmState.Present state) {
+    public static List<BackupJob.Disks> of(VmState.Present state, ClusterView view) {
+        return state.spec().hasWritableSharedDisk() ? withSharedDisks(state, view) : of(state);
+    }
+
+    /** While the VM runs, only its own server has the shared disks open. */
+    private static List<BackupJob.Disks> withSharedDisks(VmState.Present state, ClusterView view) {
+        if (state instanceof VmState.Stopped && !state.spec().isMirrored()) {
+            var history = state.vm().diskHistory().withoutOrphanedDisks();
+            return view.servers().stream()
+                    .filter(server ->
+                            server.acceptsWork() && state.spec().placement().allows(server.name()))
+                    // Such a server may see another file of the same name.
+                    .filter(server ->
+                            !state.vm().sharedDisks().unsafeServers().contains(server.name()))
+                    .<BackupJob.Disks>map(server ->
+                            new BackupJob.OfflineDisks(server.name(), state.spec(), history))
+                    .toList();
+        }
+        return of(state).stream()
+                .filter(disks ->
+                        !(disks instanceof BackupJob.DisksInUse(var replica))
+                                || ReplicaIds.current(state).equals(Optional.of(replica)))
+                .toList();
+    }
+
+    static List<BackupJob.Disks> of(VmState.Present state) {
         return switch (state) {
             case VmState.Running s ->
                     disksInUseBy(
@@ -55,6 +83,9 @@ public final class CompleteDiskCopies {
         return switch (state) {
             case VmState.Syncing _ ->
                     "VM '%s' is syncing to another server; wait for the sync to finish"
+                            .formatted(name);
+            case VmState.Stopped _ when !state.spec().isMirrored() ->
+                    "No server that is up has safe access to the shared disks of VM '%s'; back it up while it runs"
                             .formatted(name);
             case VmState.Stopped _ ->
                     "VM '%s' has never run, so its disks do not exist yet; start it once"

@@ -29,7 +29,8 @@ public record ScheduledJob(
 
     public boolean selects(VmSpec spec) {
         return tag.stream().allMatch(spec.tags()::contains)
-                && BackupParameters.unsupportedReason(spec).isEmpty();
+                && BackupParameters.unsupportedReason(spec).isEmpty()
+                && BackupParameters.reasonToStopFirst(spec).isEmpty();
     }
 
     /** A selected VM has disks to back up only once it has run. */

@@ -1,6 +1,7 @@
 package dev.belay.decision.status;
 
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
@@ -15,6 +16,7 @@ import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.state.HealthRestarts;
+import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -27,7 +29,6 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -47,6 +48,8 @@ import java.util.Optional;
  * is paused, or stays down.
  */
 public final class FailureForecaster {
+    /** Added to a lock lease until this cluster has had a failover of its own. */
+    private static final long TYPICAL_RESTART_MS = 5000;
 
     private final ObservedNode failedNode;
     private final ObservedCluster cluster;
@@ -117,7 +120,7 @@ public final class FailureForecaster {
         if (spec.runsOnXen()) {
             return "Killed, because a Xen guest cannot pause. It restarts when quorum is restored.";
         }
-        return spec.disks().stream().anyMatch(DiskSpec::isWritableShared)
+        return spec.locksSharedFile()
                 ? "Paused until quorum is restored. It reboots if that takes longer than belay.lease.shared-disk-pause."
                 : "Paused until quorum is restored.";
     }
@@ -243,6 +246,7 @@ public final class FailureForecaster {
         for (var input : notificationsByVm.getOrDefault(name, List.of())) {
             next = simulation.applyInput(next, input);
         }
+        next = confirmPowerOffIfFenceAgentWould(next);
         boolean waitsForDependencies =
                 next instanceof VmState.Waiting
                         && !StartOrder.pendingDependencies(vmState.spec(), simulation.view())
@@ -266,6 +270,10 @@ public final class FailureForecaster {
                                 : isOnFailedNode(ReplicaIds.current(vmState))
                                         ? Outcome.TAKEN_OVER
                                         : Outcome.KEEPS_RUNNING;
+        var lockLease =
+                outcome == Outcome.RESTARTS && vmState.spec().locksSharedFile()
+                        ? vmState.vm().sharedDisks().lockLease()
+                        : Duration.ZERO;
         return new VmForecast(
                 name,
                 outcome,
@@ -274,14 +282,39 @@ public final class FailureForecaster {
                         ? Optional.of(pairing.candidate())
                         : Optional.empty(),
                 expectedRecoveryMs(outcome)
+                        .or(() ->
+                                Optional.of(TYPICAL_RESTART_MS).filter(_ -> lockLease.isPositive()))
+                        // An earlier failover may have included the wait already.
+                        .map(millis ->
+                                millis < lockLease.toMillis()
+                                        ? millis + lockLease.toMillis()
+                                        : millis)
                         .map(millis ->
                                 millis
                                         + (waitsForDependencies
                                                 ? StartOrder.BOOT_TIME.toMillis()
                                                 : 0)),
                 VmExplanation.of(next, simulation.view())
+                        + (lockLease.isPositive()
+                                ? " It first waits about %d s for the NFS server to release its locks."
+                                        .formatted(lockLease.toSeconds())
+                                : "")
                         + placementNotes(
                                 vmState.spec(), finalServer, restarts && waitsForDependencies));
+    }
+
+    /** A VM on a block device has a hazard unless its server has a fence agent. */
+    private VmState confirmPowerOffIfFenceAgentWould(VmState state) {
+        return state instanceof VmState.FailingOver failingOver
+                        && LateWrites.blockDevice(failingOver.spec()).isPresent()
+                        && LateWrites.hazard(failingOver.vm()).isEmpty()
+                ? simulation.applyInput(
+                        state,
+                        new VmInput.FenceProved(
+                                failedNode.name(),
+                                failingOver.lostReplica().incarnation(),
+                                new FencingProof(FencingProof.Kind.AGENT, "powered off", now)))
+                : state;
     }
 
     private String placementNotes(

@@ -6,9 +6,9 @@ import java.util.Optional;
  * The specification of a VM's disk.
  *
  * @param name unique within the VM; consists of letters, digits and '-'
- * @param path the absolute path of the disk file (SHARED, LOCAL) or of the optional base image
- *     (EPHEMERAL, MIRRORED). A base image may also be a reference to an image in the cluster's
- *     image store
+ * @param path the {@link DiskLocation} of a SHARED or LOCAL disk, or the absolute path of the
+ *     optional base image (EPHEMERAL, MIRRORED). A base image may also be a reference to an image
+ *     in the cluster's image store
  * @param format the format of the file at {@code path}: {@code raw} or {@code qcow2}. It may be
  *     empty in a request until a server has inspected the file, and cannot change once the VM
  *     exists
@@ -93,7 +93,23 @@ public record DiskSpec(
         return !kind.isCreatedByBelay() && !readOnly;
     }
 
-    /** Returns whether the disk is locked while the VM runs (safety rule 21). */
+    /** Returns whether this is a shared or local disk whose path is of the given type. */
+    public boolean isOn(Class<? extends DiskLocation> type) {
+        return !kind.isCreatedByBelay()
+                && path.flatMap(DiskLocation::parse).filter(type::isInstance).isPresent();
+    }
+
+    /** Returns whether the path names a Ceph image or a LUN, which no file system shows. */
+    public boolean isOnCephOrLun() {
+        return isOn(DiskLocation.CephImage.class) || isOn(DiskLocation.Lun.class);
+    }
+
+    /** Returns whether backups and snapshots contain the disk. */
+    public boolean isBackedUp() {
+        return kind == DiskKind.MIRRORED || isWritableShared();
+    }
+
+    /** Returns whether only one server may open the disk at a time (safety rule 21). */
     public boolean isWritableShared() {
         return kind == DiskKind.SHARED && !readOnly;
     }

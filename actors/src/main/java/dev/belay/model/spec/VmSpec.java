@@ -196,6 +196,23 @@ public record VmSpec(
                 cdroms.stream().flatMap(drive -> drive.image().stream()));
     }
 
+    public boolean hasWritableSharedDisk() {
+        return disks.stream().anyMatch(DiskSpec::isWritableShared);
+    }
+
+    /** Returns whether the VM holds a file lock that a failover has to wait for. */
+    public boolean locksSharedFile() {
+        return disks.stream()
+                .anyMatch(disk -> disk.isWritableShared() && disk.isOn(DiskLocation.File.class));
+    }
+
+    public List<Integer> backedUpDiskIndexes() {
+        return IntStream.range(0, disks.size())
+                .filter(i -> disks.get(i).isBackedUp())
+                .boxed()
+                .toList();
+    }
+
     public List<Integer> mirroredDiskIndexes() {
         return IntStream.range(0, disks.size())
                 .filter(i -> disks.get(i).kind() == DiskKind.MIRRORED)

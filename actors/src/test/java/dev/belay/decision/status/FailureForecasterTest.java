@@ -10,7 +10,13 @@ import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.status.VmForecast.Outcome;
+import dev.belay.decision.vm.state.VmState;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -48,6 +54,30 @@ class FailureForecasterTest {
         assertThat(CLUSTER.forecastLossOf(ALPHA).vmForecasts())
                 .filteredOn(vmForecast -> vmForecast.outcome() != Outcome.KEEPS_RUNNING)
                 .allSatisfy(vmForecast -> assertThat(vmForecast.secondCopyServer()).isPresent());
+    }
+
+    @Test
+    void includesLockLeaseAndWaitForPowerOff() {
+        var running = (VmState.Running) sharedDiskVm("web", ALPHA, 1024, 0);
+        Function<Optional<String>, VmForecast> forecast =
+                hazard ->
+                        new ObservedClusterBuilder()
+                                .withVms(
+                                        new VmState.Running(
+                                                running.vm()
+                                                        .withSharedDisks(
+                                                                new SharedDiskStatus(
+                                                                        hazard,
+                                                                        List.of(),
+                                                                        Duration.ofSeconds(90))),
+                                                running.replicaId()))
+                                .forecastLossOf(ALPHA)
+                                .vmForecasts()
+                                .getFirst();
+
+        assertThat(forecast.apply(Optional.empty()).recoveryMs()).contains(95_000L);
+        assertThat(forecast.apply(Optional.empty()).explanation()).contains("waits about 90 s");
+        assertThat(forecast.apply(Optional.of("nolock")).outcome()).isEqualTo(Outcome.STAYS_DOWN);
     }
 
     /** Only one of alpha's two VMs fits elsewhere, so the VM with the higher priority is placed. */

@@ -30,7 +30,7 @@ final class SnapshotCommands {
     @Command(
             name = "snapshot",
             description = {
-                "Take a snapshot of a VM's mirrored disks. The VM keeps running.",
+                "Take a snapshot of a VM's disks. The VM keeps running.",
                 "Memory is not included. The command returns as soon as the snapshot is taken. Its data is then saved in the background."
             })
     static final class TakeSnapshot extends VmSubcommand {
@@ -160,7 +160,7 @@ final class SnapshotCommands {
     @Command(
             name = "revert",
             description = {
-                "Revert a VM's mirrored disks to a snapshot or backup.",
+                "Revert a VM's disks to a snapshot or backup.",
                 "A running VM is powered off and started again. Its name, MAC addresses and settings do not change. The replaced disks are kept until you remove them (see belay vm disks)."
             })
     static final class Revert extends VmSubcommand {
@@ -187,6 +187,7 @@ final class SnapshotCommands {
                 description = "Do not ask for confirmation")
         private boolean skipConfirmation;
 
+        @Mixin private final StorageOption storage = new StorageOption();
         @Mixin private final WaitOptions waitOptions = new WaitOptions();
 
         @Override
@@ -209,7 +210,8 @@ final class SnapshotCommands {
                                         "POST",
                                         ApiPaths.vm(vmName)
                                                 + "/revert?to="
-                                                + ApiPaths.encode(snapshot)),
+                                                + ApiPaths.encode(snapshot)
+                                                + storage.querySuffix()),
                         "Verifying " + snapshot);
                 session.report(
                         "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
@@ -275,6 +277,8 @@ final class SnapshotCommands {
                 description = "Copy this snapshot or backup instead of the current disks")
         private Optional<String> sourceSnapshot = Optional.empty();
 
+        @Mixin private final StorageOption storage = new StorageOption();
+
         @Override
         public Integer call() {
             return run(session -> {
@@ -282,6 +286,7 @@ final class SnapshotCommands {
                         ApiPaths.vm(vmName)
                                 + "/clone?as="
                                 + ApiPaths.encode(cloneName)
+                                + storage.querySuffix()
                                 + sourceSnapshot
                                         .map(snapshot -> "&from=" + ApiPaths.encode(snapshot))
                                         .orElse("");

@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
             "       belay vm backup verify <directory>"
         },
         description = {
-            "Back up a running or stopped VM's mirrored disks, schedule daily backups, or verify backups.",
+            "Back up a running or stopped VM's disks, schedule daily backups, or verify backups.",
             "A running VM keeps running. Ctrl-C cancels the backup and leaves nothing behind.",
             "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
         })

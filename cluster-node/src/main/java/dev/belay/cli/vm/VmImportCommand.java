@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -65,6 +66,8 @@ final class VmImportCommand extends VmSubcommand {
             description =
                     "File or block device of a disk that is not in the source's directory, such as scsi0=/dev/pve/vm-100-disk-0. Repeatable")
     private List<String> disks = new ArrayList<>();
+
+    @Mixin private final StorageOption storage = new StorageOption();
 
     @Override
     public Integer call() {
@@ -126,6 +129,7 @@ final class VmImportCommand extends VmSubcommand {
         var body = ApiClient.MAPPER.createObjectNode().put("path", absolutePath(path));
         name.ifPresent(text -> body.put("name", text));
         guestOs.ifPresent(text -> body.put("system", text));
+        storage.value().ifPresent(text -> body.put("storage", text));
         networks.forEach(body.putArray("networks")::add);
         var diskArray = body.putArray("disks");
         for (var disk : disks) {

@@ -70,6 +70,7 @@ final class VmRestoreCommand extends VmSubcommand {
                     "Do not start the VM, for example to avoid an IP address conflict with the original")
     private boolean noStart;
 
+    @Mixin private final StorageOption storage = new StorageOption();
     @Mixin private final WaitOptions waitOptions = new WaitOptions();
 
     @Override
@@ -81,7 +82,7 @@ final class VmRestoreCommand extends VmSubcommand {
      * Restores the VM. Refuses to replace an adopted VM, which is a libvirt VM that Belay protects
      * in place.
      */
-    private void restore(Session session) throws InterruptedException {
+    private void restore(Session session) throws IOException, InterruptedException {
         var backup = BackupVerifier.requireReadable(backupPath);
         if (!backup.looksLikeBackup()) {
             throw new CliException(
@@ -117,9 +118,9 @@ final class VmRestoreCommand extends VmSubcommand {
 
     private void verifyAndRestore(
             Session session, BackupDirectory backup, String name, boolean vmExists)
-            throws InterruptedException {
+            throws IOException, InterruptedException {
         verifyBackup(session, backup);
-        var spec = buildSpec(session, backup);
+        var spec = writeSharedDisks(session, buildSpec(session, backup), backup.vmName());
         var apiPath = "/vms?start=" + !noStart;
         Response response;
         if (vmExists) {
@@ -135,7 +136,9 @@ final class VmRestoreCommand extends VmSubcommand {
         }
         session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
         VmOutput.printWarnings(session, response.body());
-        if (noStart) {
+        if (noStart
+                && spec.path("disks").findValuesAsText("image").stream()
+                        .anyMatch(image -> image.startsWith("/"))) {
             session.err()
                     .println(
                             "Keep the backup until %s has started, because its disks are copied on first start."
@@ -146,6 +149,34 @@ final class VmRestoreCommand extends VmSubcommand {
                 noStart
                         ? response
                         : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
+    }
+
+    /** Returns the specification with the disks that were put on shared storage, if any. */
+    private ObjectNode writeSharedDisks(Session session, ObjectNode spec, String originalName)
+            throws IOException, InterruptedException {
+        boolean isOriginalShared =
+                !originalName.isBlank()
+                        && session.client()
+                                .getIfExists(ApiPaths.vm(originalName))
+                                .filter(vm ->
+                                        vm.body()
+                                                .path("disks")
+                                                .valueStream()
+                                                .anyMatch(disk ->
+                                                        disk.path("kind").asText().equals("SHARED")
+                                                                && !disk.path("readOnly")
+                                                                        .asBoolean()))
+                                .isPresent();
+        if (!isOriginalShared && storage.value().isEmpty()) {
+            return spec;
+        }
+        var path = "/disks/shared?like=" + ApiPaths.encode(originalName) + storage.querySuffix();
+        var lines =
+                session.client()
+                        .openStream("POST", path, Optional.of(ApiClient.Content.json(spec)));
+        return session.followToCompletion(lines, "Writing the disks")
+                .result()
+                .withObjectProperty("specification");
     }
 
     /**

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.http.Json;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecFields;
 import java.nio.file.Path;
@@ -66,8 +65,8 @@ final class BackupParametersFactory {
     }
 
     /**
-     * Returns the specification in the user-facing format. Each mirrored disk in the result refers
-     * to its image in the backup.
+     * Returns the specification in the user-facing format. Each saved disk is a mirrored disk that
+     * refers to its image in the backup, so that no restore can write to the original shared disk.
      */
     private static String specJsonForRestore(VmSpec spec, String directory) {
         // The original may be an adopted VM, which libvirt launches. A restored or cloned VM is
@@ -78,8 +77,11 @@ final class BackupParametersFactory {
                                 ? spec
                                 : spec.withAdopted(Optional.empty()).withScreen(Optional.of(true)));
         for (int i = 0; i < spec.disks().size(); i++) {
-            if (spec.disks().get(i).kind() == DiskKind.MIRRORED) {
+            if (spec.disks().get(i).isBackedUp()) {
                 var disk = (ObjectNode) fields.path("disks").path(i);
+                if (spec.disks().get(i).isWritableShared()) {
+                    disk.put("kind", "mirrored");
+                }
                 disk.remove("path");
                 disk.put("image", "%s/%s.qcow2".formatted(directory, spec.disks().get(i).name()));
                 disk.put("format", "qcow2");

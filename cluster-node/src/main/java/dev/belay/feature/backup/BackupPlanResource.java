@@ -97,7 +97,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         BackupParameters.unsupportedReason(state.spec())
                 .ifPresent(reason -> {
                     throw ProblemException.conflict(
-                            reason + " Nothing was changed.", "Backups require mirrored disks.");
+                            reason + " Nothing was changed.",
+                            "Backups require mirrored or shared disks.");
                 });
     }
 

@@ -76,7 +76,9 @@ final class BackupScheduler {
 
     private Optional<Present> findVmReadyForBackup(VmName name) {
         return reader.vms().stream()
-                .filter(vm -> vm.name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
+                .filter(vm ->
+                        vm.name().equals(name)
+                                && !CompleteDiskCopies.of(vm, reader.view()).isEmpty())
                 .findFirst();
     }
 

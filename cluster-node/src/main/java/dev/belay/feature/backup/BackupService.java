@@ -11,8 +11,8 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Starts backups. */
 public interface BackupService {
     /**
-     * Starts a backup of the VM's mirrored disks, and returns a progress stream. Closing the stream
-     * cancels the backup.
+     * Starts a backup of the VM's disks, and returns a progress stream. Closing the stream cancels
+     * the backup.
      */
     CompletionStage<Reply<Source<ProgressLine, ?>>> start(
             Present vm, BackupParameters parameters, BackupOptions options);

@@ -26,8 +26,11 @@ import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.replica.SharedDiskProbe;
 import dev.belay.server.ServerNode;
 import dev.belay.server.ServerQueryHandler;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
@@ -56,6 +59,8 @@ record BackupStarter(
     /** The first cluster version that supports {@link BackupJob}. */
     private static final int JOBS_MIN_CLUSTER_VERSION = 3;
 
+    private static final Duration SHARED_STORAGE_TIMEOUT = Duration.ofSeconds(10);
+
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> start(
             VmState.Present state, BackupParameters parameters, BackupOptions options) {
@@ -71,14 +76,18 @@ record BackupStarter(
         var spec = state.spec();
         boolean isStopped = state instanceof VmState.Stopped;
         boolean isLegacyCluster = reader.errorIfVersionBelow(JOBS_MIN_CLUSTER_VERSION).isPresent();
-        var diskCopies = CompleteDiskCopies.of(state);
+        var diskCopies = CompleteDiskCopies.of(state, reader.view());
         var historyContext = history.contextFor(spec, parameters.directory(), options);
         var refusal =
                 reader.errorIfVersionBelow(
                                 isStopped
                                         ? JOBS_MIN_CLUSTER_VERSION
                                         : BackupScheduler.MIN_CLUSTER_VERSION)
+                        .or(() ->
+                                reader.errorIfVersionBelow(SharedDiskProbe.MIN_CLUSTER_VERSION)
+                                        .filter(_ -> spec.hasWritableSharedDisk()))
                         .or(() -> BackupParameters.unsupportedReason(spec))
+                        .or(() -> BackupParameters.reasonToStopFirst(spec).filter(_ -> !isStopped))
                         .or(() -> DiskJobConflicts.jobRejectionReason(state, reader.view()))
                         .or(() ->
                                 Optional.of(CompleteDiskCopies.unavailableReason(state))
@@ -101,6 +110,8 @@ record BackupStarter(
         var startReply =
                 isStopped
                         ? startOnFirstAvailable(jobs)
+                                .<Source<ProgressLine, ?>>map(
+                                        progress -> endWhenStarted(spec, progress))
                         : new FileSystemFreeze(
                                         new VmQueries(reader, servers)::openGuestStreams, system)
                                 .withFrozenFileSystems(
@@ -116,6 +127,24 @@ record BackupStarter(
                 ? FileSystemFreeze.withWarning(
                         replyWithVssWarning, BackupWriter.RETENTION_PAUSED_WARNING)
                 : replyWithVssWarning;
+    }
+
+    /**
+     * A VM may start on any server while its shared disks are read. That spoils the backup, and on
+     * Ceph the start has to wait for the backup's client.
+     */
+    private Source<ProgressLine, ?> endWhenStarted(VmSpec spec, Source<ProgressLine, ?> progress) {
+        if (!spec.hasWritableSharedDisk()) {
+            return progress;
+        }
+        var failure =
+                ProgressLine.failed("The VM was started during the backup. Run the backup again.");
+        return progress.map(line -> !line.done() && shouldRun(spec.name()) ? failure : line)
+                .takeWhile(line -> !line.equals(failure), true);
+    }
+
+    private boolean shouldRun(VmName name) {
+        return reader.vms().stream().anyMatch(vm -> vm.name().equals(name) && vm.vm().shouldRun());
     }
 
     /**
@@ -165,9 +194,16 @@ record BackupStarter(
         if (!servers.reachableServers().contains(server)) {
             return Reply.conflict("the server is unreachable; bring it back online");
         }
+        boolean readsSharedStorage =
+                reader.vms().stream()
+                        .anyMatch(vm ->
+                                vm.name().equals(job.disks().vm())
+                                        && vm.spec().hasWritableSharedDisk());
+        var extraTimeout = readsSharedStorage ? SHARED_STORAGE_TIMEOUT : Duration.ZERO;
         try {
             return HandlerGroup.await(
-                            servers.openStream(server, replyTo -> startMessage(job, replyTo)))
+                            servers.openStream(
+                                    server, replyTo -> startMessage(job, replyTo), extraTimeout))
                     .map(ProgressChannel::decode);
         } catch (RuntimeException _) {
             return Reply.conflict(

@@ -106,7 +106,7 @@ final class JobRunner {
 
     /** A VM that is busy with a migration or another backup just waits, without an alert. */
     private boolean isReadyForBackup(VmState.Present vm) {
-        return !CompleteDiskCopies.of(vm).isEmpty()
+        return !CompleteDiskCopies.of(vm, node.reader().view()).isEmpty()
                 && vm.vm().jobs().isEmpty()
                 && DiskJobConflicts.jobRejectionReason(vm, node.reader().view()).isEmpty();
     }

@@ -5,7 +5,10 @@ import dev.belay.backup.BackupDirectory;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.BackupLocks;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.BackupPins;
+import dev.belay.feature.vm.SharedDiskRestore;
+import dev.belay.feature.vm.StorageChoice;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.feature.vm.VmRestorer;
 import dev.belay.http.ApiContext;
@@ -39,7 +42,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         implements Resource {
     /** The action to run on a backup once a server has verified it. */
     private interface RestoreAction {
-        Source<ProgressLine, ?> run(ObjectNode specification, long restoredBytes);
+        Source<ProgressLine, ?> run(
+                ServerName server, ObjectNode specification, long restoredBytes);
     }
 
     @Override
@@ -51,7 +55,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private HttpResponse revert(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "to");
+        var query = QueryParameters.parseAndValidate(request, "to", StorageChoice.PARAMETER);
         var backupName = SnapshotResource.requiredParameter(query, "to");
         var vm = VmResource.parseName(name);
         var owner = snapshotResource.findOwner(vm, query);
@@ -59,20 +63,48 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                 request,
                 "Revert %s to %s".formatted(vm, QueryParameters.toDisplayText(backupName)),
                 vm,
-                verifyAndApply(owner, backupName, revertAction(owner, request)));
+                verifyAndApply(
+                        owner,
+                        backupName,
+                        revertAction(owner, storageChoice(query, request), request)));
     }
 
-    private RestoreAction revertAction(BackupOwner owner, HttpRequest request) {
+    private RestoreAction revertAction(
+            BackupOwner owner, StorageChoice storage, HttpRequest request) {
         var vm = owner.vm();
-        return (spec, restoredBytes) -> {
-            var vmState = VmResource.requireVm(api, vm);
-            if (!history.owners().findByName(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
-                throw SnapshotResource.conflict(
-                        "VM '%s' was replaced while its backup was being verified.".formatted(vm),
-                        "List its snapshots: belay vm snapshots " + vm);
-            }
-            return successResult(vm, restorer(request).revert(vmState, spec, restoredBytes));
+        return (server, spec, restoredBytes) -> {
+            var sharedDisks = new SharedDiskRestore(api, spec, storage, vm.value());
+            VmRestorer.requireUnchangedPathsIfAdopted(requireSameVm(owner).spec(), sharedDisks);
+            // The servers check the space for any disks that stay mirrored.
+            long mirroredBytes = sharedDisks.isNeeded() ? 0 : restoredBytes;
+            return sharedDisks.run(
+                    server,
+                    () ->
+                            successResult(
+                                    vm,
+                                    restorer(request)
+                                            .revert(requireSameVm(owner), spec, mirroredBytes)));
         };
+    }
+
+    private VmState.Present requireSameVm(BackupOwner owner) {
+        var vm = owner.vm();
+        var vmState = VmResource.requireVm(api, vm);
+        if (!history.owners().findByName(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
+            throw SnapshotResource.conflict(
+                    "VM '%s' was replaced while its backup was being verified.".formatted(vm),
+                    "List its snapshots: belay vm snapshots " + vm);
+        }
+        return vmState;
+    }
+
+    /** Other storage may belong to other users. */
+    private static StorageChoice storageChoice(QueryParameters query, HttpRequest request) {
+        var choice = StorageChoice.of(query);
+        if (!choice.equals(StorageChoice.DEFAULT)) {
+            BackupResource.requireAccessToAllVms(Caller.of(request));
+        }
+        return choice;
     }
 
     private HttpResponse undoRevert(String name, HttpRequest request) {
@@ -84,10 +116,11 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private HttpResponse cloneVm(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "as", "from");
+        var query =
+                QueryParameters.parseAndValidate(request, "as", "from", StorageChoice.PARAMETER);
         var vm = VmResource.parseName(name);
         var cloneName = requireUnusedName(SnapshotResource.requiredParameter(query, "as"), request);
-        var action = vmCreationAction(vm, cloneName, request);
+        var action = vmCreationAction(vm, cloneName, storageChoice(query, request), request);
         var backupName = query.text("from");
         var owner = snapshotResource.findOwner(vm, query);
         return respondWithTask(
@@ -108,9 +141,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
             VmName vm, HttpRequest request, RestoreAction action) {
         return api.reader().clusterVersion() >= BackupLocks.MIN_CLUSTER_VERSION
                 ? action
-                : (spec, restoredBytes) -> {
+                : (server, spec, restoredBytes) -> {
                     restorer(request).requireNoDiskJob(vm);
-                    return action.run(spec, restoredBytes);
+                    return action.run(server, spec, restoredBytes);
                 };
     }
 
@@ -129,11 +162,17 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private HttpResponse restore(String name, HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "vmId", "from", "as");
+        var query =
+                QueryParameters.parseAndValidate(
+                        request, "vmId", "from", "as", StorageChoice.PARAMETER);
         var vm = VmResource.parseName(name);
         var backupName = SnapshotResource.requiredParameter(query, "from");
         var restoredName = requireUnusedName(query.text("as").orElse(name), request);
-        var action = guardAgainstPruning(vm, request, vmCreationAction(vm, restoredName, request));
+        var action =
+                guardAgainstPruning(
+                        vm,
+                        request,
+                        vmCreationAction(vm, restoredName, storageChoice(query, request), request));
         return respondWithTask(
                 request,
                 "Restore " + restoredName,
@@ -153,13 +192,14 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         return name;
     }
 
-    private RestoreAction vmCreationAction(VmName original, VmName name, HttpRequest request) {
-        return (spec, _) -> {
+    private RestoreAction vmCreationAction(
+            VmName original, VmName name, StorageChoice storage, HttpRequest request) {
+        return (server, spec, _) -> {
             if (!name.equals(original)) {
                 BackupDirectory.renameVmInSpec(spec, name.value(), false);
             }
-            var warning = restorer(request).create(spec);
-            return successResult(name, warning);
+            return new SharedDiskRestore(api, spec, storage, original.value())
+                    .run(server, () -> successResult(name, restorer(request).create(spec)));
         };
     }
 
@@ -186,7 +226,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         () ->
                                 TaskRegistry.chain(
                                         startVerification(server, directory),
-                                        finalLine -> applyToVerifiedBackup(action, finalLine)));
+                                        finalLine ->
+                                                applyToVerifiedBackup(action, server, finalLine)));
     }
 
     private Source<ProgressLine, ?> startVerification(ServerName server, String directory) {
@@ -204,10 +245,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private static Source<ProgressLine, ?> applyToVerifiedBackup(
-            RestoreAction action, ProgressLine finalLine) {
+            RestoreAction action, ServerName server, ProgressLine finalLine) {
         var fields = finalLine.result();
         return action.run(
-                fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());
+                server,
+                fields.withObjectProperty("specification"),
+                fields.path("restoredBytes").asLong());
     }
 
     private VmRestorer restorer(HttpRequest request) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.importing;
 
+import dev.belay.feature.vm.StorageChoice;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
@@ -10,8 +11,10 @@ import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.input.FieldReader;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.os.FutureFailures;
+import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,6 +43,7 @@ final class ImportJob {
     private final CompletableFuture<ImportPlan> pendingPlan;
     private final ImportStagingArea stagingArea;
     private final VmCreator creator;
+    private final SharedDiskImport sharedDisks;
     private final Path stagingDirectory;
     private final ImportMonitor monitor;
     private final ProgressJob progressJob = new ProgressJob(this::cancel);
@@ -48,17 +52,24 @@ final class ImportJob {
     private int requestedVmCount;
 
     private ImportJob(
-            CompletableFuture<ImportPlan> plan, ImportStagingArea stagingArea, VmCreator creator) {
+            CompletableFuture<ImportPlan> plan,
+            ImportStagingArea stagingArea,
+            VmCreator creator,
+            StorageChoice storage) {
         this.pendingPlan = plan.copy();
         this.stagingArea = stagingArea;
         this.creator = creator;
+        this.sharedDisks = new SharedDiskImport(stagingArea, storage, progressJob);
         this.stagingDirectory = stagingArea.reserveDirectory();
         this.monitor = stagingArea.createMonitor(stagingDirectory);
     }
 
     static ProgressJob start(
-            CompletableFuture<ImportPlan> plan, ImportStagingArea stagingArea, VmCreator creator) {
-        var importJob = new ImportJob(plan, stagingArea, creator);
+            CompletableFuture<ImportPlan> plan,
+            ImportStagingArea stagingArea,
+            VmCreator creator,
+            StorageChoice storage) {
+        var importJob = new ImportJob(plan, stagingArea, creator, storage);
         return importJob.progressJob.start("import", _ -> importJob.run());
     }
 
@@ -74,6 +85,7 @@ final class ImportJob {
             }
             var plan = pendingPlan.join();
             monitor.checkNotAborted();
+            plan.vms().forEach(vm -> sharedDisks.checkTargets(vm.spec()));
             Files.createDirectories(stagingDirectory);
             Files.setPosixFilePermissions(
                     stagingDirectory, PosixFilePermissions.fromString("rwx------"));
@@ -87,11 +99,13 @@ final class ImportJob {
         }
     }
 
-    private void createVms(ImportPlan plan) {
-        var specs =
-                plan.vms().stream()
-                        .map(vm -> plan.specWithCopiedDisks(vm, stagingDirectory))
-                        .toList();
+    private void createVms(ImportPlan plan) throws IOException {
+        var specs = new ArrayList<VmSpec>();
+        for (var vm : plan.vms()) {
+            specs.add(
+                    sharedDisks.moveDisks(
+                            plan.specWithCopiedDisks(vm, stagingDirectory), stagingDirectory));
+        }
         requestedVmCount = specs.size();
         var creationWarnings =
                 creator.create(specs.stream().map(ImportedSpecJson::validateAndComplete).toList());
@@ -133,6 +147,7 @@ final class ImportJob {
                     case ImportException e ->
                             e.getMessage() + " Nothing was changed. " + e.remedy();
                     case ProblemException e -> e.problem().detail() + " " + e.problem().hint();
+                    case HypervisorException e -> e.getMessage() + " No VM was created.";
                     default -> {
                         LOG.warn("The import into {} failed", stagingDirectory, failure);
                         yield "%s. %s"
@@ -143,7 +158,7 @@ final class ImportJob {
                                                 : "Nothing was changed. Check the storage and the node's log.");
                     }
                 };
-        progressJob.send(ProgressLine.failed(message));
+        progressJob.send(ProgressLine.failed(message + sharedDisks.describeLeftovers()));
     }
 
     private void cancel() {

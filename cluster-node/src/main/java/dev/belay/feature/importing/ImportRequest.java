@@ -1,5 +1,6 @@
 package dev.belay.feature.importing;
 
+import dev.belay.feature.vm.StorageChoice;
 import dev.belay.http.RequestBody;
 import dev.belay.importer.ImportOptions;
 import dev.belay.input.EnumChoice;
@@ -18,13 +19,16 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
  * @param disks maps disk IDs in the export to disk files; the key is empty for a file given without
  *     an ID
  */
-record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) {
+record ImportRequest(
+        Path path, ImportOptions options, Map<String, Path> disks, StorageChoice storage) {
     private static final int MAX_TEXT_LENGTH = 1024;
     private static final int MAX_ENTRIES = 256;
 
     static ImportRequest read(HttpEntity.Strict body) {
         return RequestBody.read(
-                body, "path, and optionally name, system, networks and disks", ImportRequest::read);
+                body,
+                "path, and optionally name, system, networks, disks and storage",
+                ImportRequest::read);
     }
 
     private static ImportRequest read(FieldReader fields) {
@@ -59,7 +63,10 @@ record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) 
                         "disk '%s' is given twice".formatted(FieldReader.toDisplayText(id)));
             }
         }
-        return new ImportRequest(Path.of(path), options, disks);
+        var storage =
+                fields.text(StorageChoice.PARAMETER, MAX_TEXT_LENGTH).map(StorageChoice::parse);
+        return new ImportRequest(
+                Path.of(path), options, disks, storage.orElse(StorageChoice.DEFAULT));
     }
 
     private static List<String> readStringList(FieldReader fields, String field) {

@@ -3,6 +3,7 @@ package dev.belay.feature.importing;
 import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.feature.vm.StorageChoice;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -89,6 +90,9 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
             return preview(pendingPlan.join());
         }
         var creator = new VmCreator(api, caller);
+        if (!importRequest.storage().equals(StorageChoice.DEFAULT)) {
+            creator.requireSharedStorageSupport();
+        }
         var validatedPlan =
                 pendingPlan.thenCompose(loadedPlan ->
                         HandlerGroup.supplyAsync(() -> {
@@ -102,7 +106,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         // If validation fails quickly, the client gets an HTTP error. Otherwise the job waits for
         // the validation and reports any error in its progress stream.
         awaitUpToReadTimeout(validatedPlan);
-        var job = ImportJob.start(validatedPlan, stagingArea, creator);
+        var job = ImportJob.start(validatedPlan, stagingArea, creator, importRequest.storage());
         return api.tasks().trackAndRespond(request, title, Optional.empty(), job.updates());
     }
 

@@ -37,7 +37,9 @@ final class ImportedSpecJson {
                             .put("name", disk.name())
                             .put("kind", enumLabel(disk.kind()))
                             .put("bus", enumLabel(disk.bus()));
-            disk.path().ifPresent(path -> fields.put("image", path));
+            disk.path()
+                    .ifPresent(
+                            path -> fields.put(disk.isWritableShared() ? "path" : "image", path));
             if (disk.sizeMiB() > 0) {
                 fields.put("sizeMiB", disk.sizeMiB());
             }

@@ -6,12 +6,14 @@ import dev.belay.decision.QemuInfo;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.placement.CommonCpuFlags;
 import dev.belay.decision.vm.placement.DeviceIdentity;
+import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.NicAddresses;
 import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.CpuLevel;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
@@ -105,6 +107,10 @@ record HardwareResolver(ClusterReader reader) {
      * them cannot even be sent to a server for validation.
      */
     void requireSupportedByCluster(VmSpec spec) {
+        if (spec.disks().stream().anyMatch(DiskSpec::isOnCephOrLun)
+                || LateWrites.blockDevice(spec).isPresent()) {
+            SharedDiskSurvey.requireSupportedByCluster(reader);
+        }
         if (spec.slots().isEmpty()
                 && spec.bootOrder().isEmpty()
                 && spec.healthCheck().isEmpty()

@@ -15,7 +15,6 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.ServerName;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.replica.DiskCopyStatus;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Instant;
@@ -196,7 +195,7 @@ record OutdatedCopySurvey(
     }
 
     private String describeLoss(ServerName server, Optional<Instant> since) {
-        boolean hasSharedDisk = state.spec().disks().stream().anyMatch(DiskSpec::isWritableShared);
+        boolean hasSharedDisk = state.spec().hasWritableSharedDisk();
         return "The copy on %s fell behind at %s. Anything that the VM wrote after that may be lost.%s"
                 .formatted(
                         server,

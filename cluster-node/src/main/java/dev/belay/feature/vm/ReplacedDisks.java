@@ -9,12 +9,14 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Provides checks and warnings about the disks that a VM had before it was reverted to a snapshot
@@ -36,11 +38,13 @@ final class ReplacedDisks {
                                         !previous.diskHistory().orphanedDisks().contains(disks))
                                 .findFirst())
                 .filter(vm.diskHistory().orphanedDisks()::contains)
-                .orElseThrow(() ->
-                        ProblemException.conflict(
-                                "VM '%s' has no revert to undo.".formatted(name)
-                                        + VmResource.NOTHING_CHANGED,
-                                "List its disk files: belay vm disks " + name));
+                .orElseThrow(() -> nothingToUndoError(name));
+    }
+
+    static ProblemException nothingToUndoError(VmName name) {
+        return ProblemException.conflict(
+                "VM '%s' has no revert to undo.".formatted(name) + VmResource.NOTHING_CHANGED,
+                "List its disk files: belay vm disks " + name);
     }
 
     /** Throws unless at least one reachable server has up-to-date files for all of the disks. */
@@ -65,7 +69,29 @@ final class ReplacedDisks {
                 "List the files: belay vm disks " + vm);
     }
 
-    static Optional<String> detachWarning(VmSpec currentSpec, VmSpec revertedSpec) {
+    static Optional<String> revertWarning(VmSpec currentSpec, VmSpec revertedSpec) {
+        return Stream.of(
+                        detachWarning(currentSpec, revertedSpec),
+                        sharedDisksWarning(currentSpec, revertedSpec))
+                .flatMap(Optional::stream)
+                .reduce((first, second) -> first + ". " + second);
+    }
+
+    private static Optional<String> sharedDisksWarning(VmSpec currentSpec, VmSpec revertedSpec) {
+        var replaced =
+                currentSpec.disks().stream()
+                        .filter(DiskSpec::isWritableShared)
+                        .flatMap(disk -> disk.path().stream())
+                        .filter(path -> revertedSpec.files().noneMatch(path::equals))
+                        .collect(joining(", "));
+        return Optional.of(replaced)
+                .filter(paths -> !paths.isEmpty())
+                .map(
+                        "Belay never deletes shared disks. Delete the replaced ones when you no longer need them: %s"
+                                ::formatted);
+    }
+
+    private static Optional<String> detachWarning(VmSpec currentSpec, VmSpec revertedSpec) {
         var detached = diskNamesOnlyIn(currentSpec, revertedSpec);
         return detached.isEmpty()
                 ? Optional.empty()

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
 import dev.belay.model.spec.VmSpec;
@@ -56,6 +57,16 @@ final class SpecBody {
                             : spec);
         }
         return new Specs(resolvedSpecs, parsed.isBatch());
+    }
+
+    /** Returns the first specification as it was written. The body must be valid. */
+    static ObjectNode firstDocument(HttpEntity.Strict body) {
+        return (ObjectNode)
+                SpecParser.vmObjects(
+                                RequestBody.decodeText(body, EXPECTED_CONTENT),
+                                RequestBody.syntaxOf(body.getContentType()))
+                        .findFirst()
+                        .orElseThrow();
     }
 
     /** Returns whether any specification in the body sets the field. */

@@ -298,6 +298,7 @@ record VmCreationHandler(
         new HardwareResolver(reader).requireSupportedByCluster(spec);
         var reports = queries.checkEligibility(specForServers);
         placementValidator.requireEligibleServer(spec, reports);
+        new SharedDiskSurvey(reader, queries.serverQueries()).requireSafeNewDisks(spec);
         return new ValidatedSpec(
                 DiskFormatResolver.resolve(spec, reports), warnings(spec, batch, reports));
     }

@@ -62,6 +62,11 @@ public final class VmCreator {
         return DiskReuse.findAvailable(vm, state, HandlerGroup.await(diskFilesFuture));
     }
 
+    /** Throws while some nodes run a release that cannot write to shared storage. */
+    public void requireSharedStorageSupport() {
+        SharedDiskSurvey.requireSupportedByCluster(creationHandler.reader());
+    }
+
     /** Sends a request that the calling code has already validated. */
     public VmState sendRequest(VmName vm, VmInput.Request request) {
         return creationHandler.sender().send(vm, request);

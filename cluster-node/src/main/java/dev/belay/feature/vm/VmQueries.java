@@ -58,12 +58,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     private static final Duration FIRST_CHECK_TIMEOUT = Duration.ofSeconds(12);
 
     static final EligibilityReport NO_RESPONSE =
-            new EligibilityReport(
-                    List.of(
-                            "no response within %d s"
-                                    .formatted(ServerQueries.DEFAULT_TIMEOUT.toSeconds())),
-                    List.of(),
-                    Map.of());
+            new EligibilityReport(List.of("no response in time"), List.of(), Map.of());
 
     VmQueries(ApiContext api) {
         this(api.reader(), api.servers());
@@ -81,7 +76,9 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
                                                 new ServerQueryHandler.CheckEligibility(
                                                         spec, replyTo),
                                         timeout));
-        var promptReplies = ask.apply(ServerQueries.DEFAULT_TIMEOUT);
+        // A check of shared storage that does not respond takes a while, and then names the cause.
+        Map<ServerName, EligibilityReport> promptReplies =
+                spec.hasWritableSharedDisk() ? Map.of() : ask.apply(ServerQueries.DEFAULT_TIMEOUT);
         var replies = promptReplies.isEmpty() ? ask.apply(FIRST_CHECK_TIMEOUT) : promptReplies;
         return reachableServers.stream()
                 .collect(

@@ -503,6 +503,7 @@ public final class VmResource {
                                     VmInput.UndoRevert _,
                                     VmInput.StartFromCd _,
                                     VmInput.BeginDiskJob _,
+                                    VmInput.ReportSharedDisks _,
                                     VmInput.Delete _,
                                     VmInput.Switchover _ ->
                                     false;
@@ -556,7 +557,7 @@ public final class VmResource {
                     "Do not retry without checking: a second undo switches back to the disks that the revert created";
             case VmInput.StartFromOutdatedCopy _ ->
                     "Retrying is safe: if the copy was chosen, the retry fails with 'conflict'";
-            case VmInput.BeginDiskJob _ -> "Retrying is safe";
+            case VmInput.BeginDiskJob _, VmInput.ReportSharedDisks _ -> "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->

@@ -37,7 +37,7 @@ public final class VmRestorer {
      * Reverts the VM, and blocks until the revert is committed.
      *
      * @param savedSpec the backup's specification, including the paths of the backup's disk images
-     * @return a warning if the revert detaches disks
+     * @return a warning if the revert detaches disks or leaves shared ones behind
      */
     public Optional<String> revert(
             VmState.Present state, ObjectNode savedSpec, long restoredBytes) {
@@ -49,7 +49,17 @@ public final class VmRestorer {
                 .backupPins()
                 .withPinned(
                         List.of(spec), () -> validateAndCommitRevert(state, spec, restoredBytes));
-        return ReplacedDisks.detachWarning(currentSpec, spec);
+        return ReplacedDisks.revertWarning(currentSpec, spec);
+    }
+
+    /** Throws if a revert would give an adopted VM a shared disk that libvirt does not know. */
+    public static void requireUnchangedPathsIfAdopted(VmSpec spec, SharedDiskRestore restore) {
+        if (spec.adopted().isPresent() && (restore.isNeeded() || spec.hasWritableSharedDisk())) {
+            throw ProblemException.conflict(
+                    "A revert would change the disk paths in the VM's libvirt definition."
+                            + VmResource.NOTHING_CHANGED,
+                    "Restore the backup as a new VM: belay vm restore");
+        }
     }
 
     /**
@@ -87,9 +97,21 @@ public final class VmRestorer {
     /** Reattaches the disks that a stopped VM had before its last revert. */
     public VmView undoRevert(Vm vm, Optional<Vm> vmBeforeRevert) {
         var currentSpec = vm.spec();
+        var sharedOnlySpec =
+                vmBeforeRevert
+                        .map(Vm::spec)
+                        .filter(previous ->
+                                !previous.isMirrored() && previous.hasWritableSharedDisk());
+        if (sharedOnlySpec.isPresent()) {
+            return returnToSharedDisks(vm, sharedOnlySpec.get());
+        }
         var disks = ReplacedDisks.requireDisksBeforeRevert(vm, vmBeforeRevert);
         var spec = revertedSpec(currentSpec, vmBeforeRevert.orElseThrow().spec());
         requireSameDisksIfAdopted(currentSpec, spec);
+        if (spec.hasWritableSharedDisk()) {
+            // The replaced shared disks may have been deleted or reused since.
+            var _ = creationHandler.validate(spec, List.of());
+        }
         new DiskPreflight(creationHandler).requireNoDiskJob(currentSpec.name());
         var files = creationHandler.queries().diskFiles();
         ReplacedDisks.requireCompleteCopy(currentSpec.name(), disks, files);
@@ -98,7 +120,26 @@ public final class VmRestorer {
                         .sender()
                         .send(currentSpec.name(), new VmInput.UndoRevert(spec, currentSpec, disks));
         return VmView.of(currentSpec.name(), state, creationHandler.reader().view())
-                .withWarnings(ReplacedDisks.detachWarning(currentSpec, spec).stream().toList());
+                .withWarnings(ReplacedDisks.revertWarning(currentSpec, spec).stream().toList());
+    }
+
+    /** Shared disks need no history: the VM only gets their paths back. */
+    private VmView returnToSharedDisks(Vm vm, VmSpec previousSpec) {
+        var name = vm.spec().name();
+        if (!(creationHandler.fetchConfirmedState(name) instanceof VmState.Stopped)) {
+            throw ProblemException.conflict(
+                    "VM '%s' must be stopped first.%s".formatted(name, VmResource.NOTHING_CHANGED),
+                    "Run: belay vm stop %s --wait".formatted(name));
+        }
+        if (previousSpec.disks().equals(vm.spec().disks())) {
+            throw ReplacedDisks.nothingToUndoError(name);
+        }
+        requireNoDiskJob(name);
+        var spec =
+                creationHandler.validate(revertedSpec(vm.spec(), previousSpec), List.of()).spec();
+        var state = creationHandler.sender().send(name, new VmInput.Revert(spec, vm.spec()));
+        return VmView.of(name, state, creationHandler.reader().view())
+                .withWarnings(ReplacedDisks.revertWarning(vm.spec(), spec).stream().toList());
     }
 
     /** Throws while a disk job, such as a backup, is running for the VM. */
@@ -134,9 +175,9 @@ public final class VmRestorer {
     }
 
     /**
-     * Returns the current specification with the mirrored disks of {@code savedSpec}. The firmware
-     * and TPM settings also come from {@code savedSpec}, because the disks' contents depend on
-     * them. Any generation ID is replaced with a new one.
+     * Returns the current specification with the mirrored and writable shared disks of {@code
+     * savedSpec}. The firmware and TPM settings also come from {@code savedSpec}, because the
+     * disks' contents depend on them. Any generation ID is replaced with a new one.
      */
     static VmSpec revertedSpec(VmSpec currentSpec, VmSpec savedSpec) {
         var disks = new ArrayList<DiskSpec>();
@@ -147,7 +188,7 @@ public final class VmRestorer {
                                     disk.name().equals(savedDisk.name())
                                             && disk.kind() == savedDisk.kind())
                             .findFirst();
-            if (savedDisk.kind() == DiskKind.MIRRORED) {
+            if (savedDisk.isBackedUp()) {
                 var base = currentDisk.orElse(savedDisk);
                 disks.add(
                         savedDisk

@@ -3,6 +3,7 @@ package dev.belay.importer.disk;
 import dev.belay.config.NodeSettings;
 import dev.belay.http.ProblemException;
 import dev.belay.importer.ImportOptions;
+import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressStream;
 import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
@@ -10,6 +11,8 @@ import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.storage.SharedDiskWriter;
+import dev.belay.replica.SharedDiskCopy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -69,6 +72,11 @@ public final class ImportStagingArea {
 
     public BulkQueue bulkQueue() {
         return bulkQueue;
+    }
+
+    /** Copies a converted disk to shared storage. This method blocks. */
+    public void write(SharedDiskCopy copy, ProgressJob job) {
+        SharedDiskWriter.write(settings, bulkQueue, copy, job);
     }
 
     public ServerName server() {

@@ -264,6 +264,7 @@ public final class Backup {
                         .run(disks);
             }
             recordProgressAndCheckSource();
+            source.confirmUnchanged();
         } catch (HypervisorException e) {
             recordProgressAndCheckSource();
             source.diagnoseCopyFailure().ifPresent(this::abort);

@@ -93,7 +93,9 @@ final class BackupDiskCopier {
 
     private Optional<DataMap> findChanges(SourceDisk source) {
         var name = source.spec().name();
-        if (writer.backingImage(name).isEmpty() || source.spec().isFirmwareStorage()) {
+        if (writer.backingImage(name).isEmpty()
+                || source.spec().isFirmwareStorage()
+                || source.spec().isWritableShared()) {
             return Optional.empty();
         }
         try {

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Provides a point-in-time view of a VM's mirrored disks for a backup to read. */
+/** Provides a point-in-time view of a VM's disks for a backup to read. */
 public interface BackupSource {
     /**
      * Captures the point-in-time state of the disks.
@@ -16,6 +16,9 @@ public interface BackupSource {
 
     /** Throws if the data read so far may not match the captured state. */
     void requireUnchanged();
+
+    /** Like {@link #requireUnchanged}, for checks that are slow. Called once, after the copy. */
+    default void confirmUnchanged() throws IOException {}
 
     /**
      * Returns why copying the disks failed, if this source caused the failure. Must be called

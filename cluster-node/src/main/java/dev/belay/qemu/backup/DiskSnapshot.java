@@ -4,8 +4,10 @@ import static java.util.stream.Collectors.toSet;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.DiskNodes;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -14,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 
 /**
@@ -51,11 +54,17 @@ final class DiskSnapshot {
 
     private final Supplier<QmpClient> daemonQmp;
 
+    private final VmSpec spec;
     private final List<Integer> diskIndexes;
 
-    DiskSnapshot(Supplier<QmpClient> daemonQmp, List<Integer> diskIndexes) {
+    DiskSnapshot(Supplier<QmpClient> daemonQmp, VmSpec spec) {
         this.daemonQmp = daemonQmp;
-        this.diskIndexes = diskIndexes;
+        this.spec = spec;
+        this.diskIndexes = spec.backedUpDiskIndexes();
+    }
+
+    private String contentNode(int diskIndex) {
+        return DiskNodes.contentNodeName(spec.disks().get(diskIndex), diskIndex);
     }
 
     /** Returns the name of the disk's snapshot on the daemon's NBD server. */
@@ -70,6 +79,13 @@ final class DiskSnapshot {
      */
     void prepare(Path scratchFile) throws IOException {
         remove();
+        if (!diskIndexes.stream()
+                .map(this::contentNode)
+                .allMatch(nodeNamesOf(queryBlockNodes())::contains)) {
+            throw new HypervisorException(
+                    "The VM was started by an earlier release, which cannot back up a shared qcow2 disk. Migrate or restart it once.",
+                    false);
+        }
         for (var diskIndex : diskIndexes) {
             prepareDisk(diskIndex, scratchFile);
         }
@@ -77,7 +93,7 @@ final class DiskSnapshot {
 
     /** Takes the snapshot of all disks atomically. */
     void take() {
-        redirectGuestIoTo("cbw", SNAPSHOT_TIMEOUT);
+        redirectGuestIoTo(diskIndex -> "cbw" + diskIndex, SNAPSHOT_TIMEOUT);
     }
 
     void addNbdExports() {
@@ -110,7 +126,7 @@ final class DiskSnapshot {
         runQmp(
                 "blockdev-add",
                 blockNodeOptions("copy-before-write", "cbw" + diskIndex)
-                        .put("file", "lock" + diskIndex)
+                        .put("file", contentNode(diskIndex))
                         .put("target", "kept" + diskIndex)
                         .put("on-cbw-error", "break-snapshot")
                         .put("cbw-timeout", COPY_BEFORE_WRITE_TIMEOUT_SECONDS));
@@ -151,7 +167,7 @@ final class DiskSnapshot {
         var nodeNames = nodeNamesOf(queryBlockNodes());
         diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, exportName(diskIndex)));
         if (diskIndexes.stream().anyMatch(diskIndex -> nodeNames.contains("cbw" + diskIndex))) {
-            redirectGuestIoTo("lock", QMP_TIMEOUT);
+            redirectGuestIoTo(this::contentNode, QMP_TIMEOUT);
         }
         diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, "cbw" + diskIndex));
         diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, "kept" + diskIndex));
@@ -167,13 +183,13 @@ final class DiskSnapshot {
      * Points each disk's top block node at a different child. A single command covers all disks, so
      * the switch is atomic.
      */
-    private void redirectGuestIoTo(String childPrefix, Duration timeout) {
+    private void redirectGuestIoTo(IntFunction<String> child, Duration timeout) {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
         for (var diskIndex : diskIndexes) {
             options.add(
                     blockNodeOptions("raw", "leg" + diskIndex)
-                            .put("file", childPrefix + diskIndex)
+                            .put("file", child.apply(diskIndex))
                             .put("discard", "unmap"));
         }
         runQmp("blockdev-reopen", arguments, timeout);

@@ -1,9 +1,11 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.qemu.host.StoredJson;
+import dev.belay.qemu.storage.DiskStorage;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * A raw disk to back up.
@@ -17,6 +19,14 @@ public record RawDisk(Map<String, Object> blockdevOptions) {
      */
     static RawDisk ofFile(Path file) {
         return ofProtocol(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));
+    }
+
+    /** Returns a shared disk, which is not locked either. */
+    static RawDisk ofShared(DiskStorage storage, String format) {
+        var protocol = new TreeMap<>(storage.node());
+        protocol.replace("locking", "off");
+        protocol.remove("aio");
+        return ofProtocol(Map.of("driver", format, "file", protocol));
     }
 
     static RawDisk ofNbdExport(String host, int port, String export) {

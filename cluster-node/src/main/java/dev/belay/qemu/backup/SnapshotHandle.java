@@ -96,9 +96,8 @@ final class SnapshotHandle {
 
     /** Removes a snapshot left by an earlier node process, unless a new backup starts first. */
     static void removeStale(Replica replica, BooleanSupplier isNewBackupRunning) {
-        var diskIndexes = replica.spec().mirroredDiskIndexes();
-        if (!diskIndexes.isEmpty()) {
-            var staleSnapshot = new DiskSnapshot(replica::storageQmp, diskIndexes);
+        if (!replica.spec().backedUpDiskIndexes().isEmpty()) {
+            var staleSnapshot = new DiskSnapshot(replica::storageQmp, replica.spec());
             Threads.daemon("snapshot-" + replica.replicaId().vm())
                     .start(() -> removeWithRetries(staleSnapshot, replica, isNewBackupRunning));
         }

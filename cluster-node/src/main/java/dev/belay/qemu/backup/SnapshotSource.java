@@ -1,5 +1,6 @@
 package dev.belay.qemu.backup;
 
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
@@ -43,7 +44,7 @@ public final class SnapshotSource implements BackupSource {
         this.settings = settings;
         this.replica = replica;
         this.executor = executor;
-        snapshot = new DiskSnapshot(replica::storageQmp, replica.spec().mirroredDiskIndexes());
+        snapshot = new DiskSnapshot(replica::storageQmp, replica.spec());
         handle = new SnapshotHandle(settings, replica, snapshot, abortReason::complete, onRelease);
     }
 
@@ -63,7 +64,7 @@ public final class SnapshotSource implements BackupSource {
                 .accessGrants(ReplicaFiles.Role.STORAGE)
                 .set("backup", List.of(AccessGrant.write(scratchFile)));
         snapshot.prepare(scratchFile);
-        var disks = replica.spec().mirroredDiskIndexes().stream().map(this::beginDisk).toList();
+        var disks = replica.spec().backedUpDiskIndexes().stream().map(this::beginDisk).toList();
         executor.run(snapshot::take);
         snapshot.addNbdExports();
         return disks;
@@ -88,6 +89,10 @@ public final class SnapshotSource implements BackupSource {
         // QEMU's writes to a fastPath disk bypass the storage daemon and would silently corrupt the
         // snapshot. A mirror is safe, because it runs no QEMU unless the guest migrates to it.
         var manifest = replica.manifest();
+        BackupParameters.reasonToStopFirst(manifest.spec())
+                .ifPresent(reason -> {
+                    throw new HypervisorException(reason, false);
+                });
         if (manifest.qemu().isPresent()
                 && manifest.spec().disks().stream()
                         .anyMatch(disk -> disk.fastPath() && disk.kind() == DiskKind.MIRRORED)) {
@@ -100,7 +105,7 @@ public final class SnapshotSource implements BackupSource {
     @Override
     public Optional<String> diagnoseCopyFailure() {
         var manifest = replica.manifest();
-        for (int index : manifest.spec().mirroredDiskIndexes()) {
+        for (int index : manifest.spec().backedUpDiskIndexes()) {
             try (var disk =
                     NbdClient.open(
                             settings.nbdAddress(),

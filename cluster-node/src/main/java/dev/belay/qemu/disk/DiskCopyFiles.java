@@ -255,6 +255,9 @@ public final class DiskCopyFiles {
      */
     public Map<DiskSpec, Path> prepareOfflineFiles(VmSpec spec, DiskHistory history)
             throws IOException {
+        if (!spec.isMirrored()) {
+            return Map.of();
+        }
         var vm = spec.name();
         var files =
                 mirroredDisks(spec).stream()

@@ -1,7 +1,5 @@
 package dev.belay.qemu.disk;
 
-import static java.util.stream.Collectors.toMap;
-
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
@@ -24,7 +22,6 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -152,14 +149,6 @@ public final class DiskFiles {
     /** Records that the guest may write to its disks from now on. */
     public void markInUse(ReplicaId replicaId) throws IOException {
         diskCopies.markInUse(replicaId.vm());
-    }
-
-    /** Returns a map from disk index to size in bytes. */
-    public Map<Integer, Long> sizesOfDisksOpenedAfterMigration(VmSpec spec) {
-        var qemuImg = new QemuImg(settings);
-        return indexesOpenedAfterMigration(spec).stream()
-                .collect(
-                        toMap(index -> index, index -> qemuImg.sizeBytes(spec.disks().get(index))));
     }
 
     /**

@@ -32,7 +32,7 @@ public record ImageDependencies(
      * one of Belay's private files. This method blocks.
      */
     public static ImageDependencies of(QemuSettings settings, DiskSpec disk) throws IOException {
-        if (disk.kind() == DiskKind.MIRRORED || disk.path().isEmpty()) {
+        if (disk.kind() == DiskKind.MIRRORED || disk.path().isEmpty() || disk.isOnCephOrLun()) {
             return new ImageDependencies(List.of(), List.of(), List.of());
         }
         var path = disk.path().get();

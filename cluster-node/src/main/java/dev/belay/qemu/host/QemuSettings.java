@@ -47,7 +47,8 @@ public record QemuSettings(
         Duration sharedDiskPause,
         Duration timeout,
         PairSettings pairs,
-        ConfinementSettings confinement) {
+        ConfinementSettings confinement,
+        StorageSettings storage) {
 
     public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(15);
 

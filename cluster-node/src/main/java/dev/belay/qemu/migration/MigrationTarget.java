@@ -14,6 +14,7 @@ import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.Takeover;
+import dev.belay.qemu.storage.SharedDisks;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -77,6 +78,7 @@ public final class MigrationTarget {
                     true);
         }
         openSharedDisks();
+        new SharedDisks(settings, replica.replicaId(), replica.spec()).recordWriter();
         timer.lap("opened the shared disks");
         new DiskFiles(settings).markInUse(replica.replicaId());
         replica.attachTapsToBridges();
@@ -125,12 +127,7 @@ public final class MigrationTarget {
                         .toList();
         EpochFiles.write(spec, replica.files());
         storage.exportWhenUnlocked(
-                replica.replicaId(),
-                spec,
-                new DiskFiles(settings),
-                unopenedIndexes,
-                DISK_LOCK_TIMEOUT,
-                () -> {});
+                replica.replicaId(), spec, unopenedIndexes, DISK_LOCK_TIMEOUT, () -> {});
         storage.handOverFastPathDisks(replica.replicaId(), spec, unopenedIndexes);
         for (var diskIndex : placeholderIndexes) {
             var localNode = QemuCommand.localCopyNodeName(diskIndex, epoch);

@@ -4,14 +4,15 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.DiskCopyPaths;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.DiskNodes;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.storage.DiskStorage;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -32,14 +33,12 @@ public final class DiskResize {
     private final Replica replica;
     private final PairQmp qmp;
     private final StorageDaemon daemon;
-    private final DiskFiles diskFiles;
 
     public DiskResize(QemuSettings settings, Replica replica) {
         this.settings = settings;
         this.replica = replica;
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.daemon = new StorageDaemon(settings, replica.storageQmp());
-        this.diskFiles = new DiskFiles(settings);
     }
 
     public void growTo(List<DiskSpec> desiredDisks) throws IOException {
@@ -79,7 +78,9 @@ public final class DiskResize {
                 && qmp.sizeInBytes(regularNode) < disk.sizeMiB() * QemuImg.MIB) {
             removeTemporaryNode(temporaryNode);
             daemon.addUnlockedExport(
-                    temporaryNode, disk, diskFiles.file(spec.name(), disk, replicaId.epoch()));
+                    temporaryNode,
+                    disk,
+                    DiskStorage.of(settings, spec.name(), disk, replicaId.epoch()));
             qmp.run(
                     "blockdev-add",
                     QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
@@ -89,9 +90,9 @@ public final class DiskResize {
             qmp.deleteBlockNodes(List.of(regularNode));
             daemon.removeExport(
                     QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
-                    List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
+                    DiskNodes.nodeNames(diskIndex));
             daemon.exportWhenUnlocked(
-                    replicaId, spec, diskFiles, List.of(diskIndex), settings.timeout(), () -> {});
+                    replicaId, spec, List.of(diskIndex), settings.timeout(), () -> {});
             qmp.run(
                     "blockdev-add",
                     QemuCommand.localCopyNode(settings, replicaId.epoch(), spec, diskIndex, port));

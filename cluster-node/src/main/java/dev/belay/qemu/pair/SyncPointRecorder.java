@@ -138,7 +138,8 @@ final class SyncPointRecorder {
         Stream.concat(
                         spec.cdroms().stream().flatMap(drive -> drive.image().stream()),
                         spec.disks().stream()
-                                .filter(disk -> disk.kind() != DiskKind.MIRRORED)
+                                .filter(disk ->
+                                        disk.kind() != DiskKind.MIRRORED && !disk.isOnCephOrLun())
                                 .flatMap(disk -> disk.path().stream()))
                 .forEach(path -> {
                     long _ = Path.of(path).toFile().getFreeSpace();

@@ -4,9 +4,12 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.qmp.QmpClient;
-import java.nio.file.Path;
+import dev.belay.qemu.storage.DiskStorage;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Builds the QEMU block nodes that open a disk's file. Normally the storage daemon opens the file.
@@ -28,38 +31,63 @@ public final class DiskNodes {
     }
 
     /**
+     * Returns the name of the daemon's node below {@code leg<index>}, as it is without a backup.
+     */
+    public static String contentNodeName(DiskSpec disk, int diskIndex) {
+        return (hasFormatNode(disk) ? "image" : "lock") + diskIndex;
+    }
+
+    /** A backup inserts its nodes below the top node, where the data must be in raw form. */
+    private static boolean hasFormatNode(DiskSpec disk) {
+        return disk.isWritableShared() && !disk.format().equals("raw");
+    }
+
+    /** Returns the names of the nodes that the daemon may have for a disk, parents first. */
+    public static List<String> nodeNames(int diskIndex) {
+        return Stream.of("leg", "image", "lock", "file").map(name -> name + diskIndex).toList();
+    }
+
+    /**
      * Returns the storage daemon's block nodes, children before parents. The top node, {@code
      * leg<index>}, represents this server's copy of the disk.
      */
-    static List<ObjectNode> forStorageDaemon(DiskSpec disk, int diskIndex, Path path) {
-        return List.of(
-                fileNode(disk, "file" + diskIndex, path),
-                exclusiveLockNode(disk, diskIndex).put("image", "file" + diskIndex),
-                blockNode(disk, DiskFiles.formatOf(disk), "leg" + diskIndex)
-                        .put("file", "lock" + diskIndex));
+    static List<ObjectNode> forStorageDaemon(DiskSpec disk, int diskIndex, DiskStorage storage) {
+        var nodes = new ArrayList<ObjectNode>();
+        nodes.add(fileNode(disk, "file" + diskIndex, storage));
+        nodes.add(exclusiveLockNode(disk, diskIndex).put("image", "file" + diskIndex));
+        var topFormat = DiskFiles.formatOf(disk);
+        if (hasFormatNode(disk)) {
+            nodes.add(
+                    blockNode(disk, topFormat, "image" + diskIndex)
+                            .put("file", "lock" + diskIndex));
+            topFormat = "raw";
+        }
+        nodes.add(
+                blockNode(disk, topFormat, "leg" + diskIndex)
+                        .put("file", contentNodeName(disk, diskIndex)));
+        return nodes;
     }
 
-    static ObjectNode forFastPath(String nodeName, DiskSpec disk, int diskIndex, Path path) {
+    static ObjectNode forFastPath(
+            String nodeName, DiskSpec disk, int diskIndex, DiskStorage storage) {
         if (disk.kind() == DiskKind.MIRRORED) {
-            return fileNode(disk, nodeName, path).put("locking", "off");
+            return fileNode(disk, nodeName, storage).put("locking", "off");
         }
         return blockNode(disk, DiskFiles.formatOf(disk), nodeName)
                 .set(
                         "file",
                         exclusiveLockNode(disk, diskIndex)
-                                .set("image", fileNode(disk, "file" + diskIndex, path)));
+                                .set("image", fileNode(disk, "file" + diskIndex, storage)));
     }
 
-    private static ObjectNode fileNode(DiskSpec disk, String nodeName, Path path) {
-        boolean useDirectIo = DiskFiles.supportsDirectIo(path);
-        var file = blockNode(disk, "file", nodeName).put("filename", path.toString());
+    private static ObjectNode fileNode(DiskSpec disk, String nodeName, DiskStorage storage) {
+        var file = blockNode(disk, "file", nodeName);
+        file.setAll(StoredJson.MAPPER.<ObjectNode>valueToTree(storage.node()));
         // Without locks, a second writer would go undetected. Only an ephemeral disk can do without
         // a lock, because no other process uses its file.
-        file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
-        // Never use io_uring, because its writes can complete after the process has been killed
-        // (safety rules 6, 19).
-        file.put("aio", useDirectIo ? "native" : "threads");
-        file.putObject("cache").put("direct", useDirectIo);
+        if (disk.kind() == DiskKind.EPHEMERAL) {
+            file.put("locking", "auto");
+        }
         if (disk.preallocate()) {
             file.put("discard", "ignore");
         } else if (disk.kind() == DiskKind.MIRRORED) {

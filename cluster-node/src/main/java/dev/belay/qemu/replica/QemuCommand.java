@@ -16,10 +16,10 @@ import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.storage.DiskStorage;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -461,7 +461,7 @@ public final class QemuCommand {
         var disk = spec.disks().get(index);
         if (disk.fastPath()) {
             return DiskNodes.forFastPath(
-                    name, disk, index, new DiskFiles(settings).file(spec.name(), disk, epoch));
+                    name, disk, index, DiskStorage.of(settings, spec.name(), disk, epoch));
         }
         var node = nbdNode(name, settings.nbdAddress(), nbdPort, exportName(spec, index, epoch));
         return disk.readOnly() ? node.put("read-only", true) : node;

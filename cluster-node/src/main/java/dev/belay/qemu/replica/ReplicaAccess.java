@@ -5,13 +5,13 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskCopyPaths;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageDependencies;
 import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.AccessGrants;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.qemu.storage.DiskStorage;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -50,9 +50,8 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     private List<AccessGrant> diskGrants(DiskSpec disk) throws IOException {
-        var file = new DiskFiles(settings).file(spec().name(), disk, replica.replicaId().epoch());
-        var grants = new ArrayList<AccessGrant>();
-        grants.add(disk.readOnly() ? AccessGrant.read(file.toString()) : AccessGrant.write(file));
+        var storage = DiskStorage.of(settings, spec().name(), disk, replica.replicaId().epoch());
+        var grants = new ArrayList<>(storage.grants(disk));
         var dependencies = ImageDependencies.of(settings, disk);
         dependencies.readableFiles().forEach(path -> grants.add(AccessGrant.read(path)));
         dependencies.writableFiles().forEach(path -> grants.add(AccessGrant.write(path)));

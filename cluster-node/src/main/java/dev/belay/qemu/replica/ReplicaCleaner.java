@@ -6,6 +6,7 @@ import dev.belay.os.Await;
 import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.Taps;
@@ -13,6 +14,7 @@ import dev.belay.qemu.relay.Relay;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.Manifest.WatchedProcess;
 import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.storage.SharedDisks;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,10 +45,11 @@ public final class ReplicaCleaner {
     private final PacketFilter packetFilter;
     private final DiskCopyFiles diskCopies;
 
-    private final Path runDir;
+    private final QemuSettings settings;
 
-    public ReplicaCleaner(PacketFilter packetFilter, DiskCopyFiles diskCopies, Path runDir) {
-        this.runDir = runDir;
+    public ReplicaCleaner(
+            PacketFilter packetFilter, DiskCopyFiles diskCopies, QemuSettings settings) {
+        this.settings = settings;
         this.packetFilter = packetFilter;
         this.diskCopies = diskCopies;
     }
@@ -111,7 +114,7 @@ public final class ReplicaCleaner {
 
     private void cleanUpLibvirtStart(Manifest manifest) {
         var replicaId = manifest.replicaId();
-        var files = ReplicaFiles.of(runDir, replicaId.vm(), replicaId.epoch());
+        var files = ReplicaFiles.of(settings.runDir(), replicaId.vm(), replicaId.epoch());
         boolean hasXenNics =
                 manifest.spec().runsOnXen() && files.libvirtStartDirectory().isPresent();
         LibvirtGuest.cleanUp(files, manifest.spec());
@@ -136,6 +139,7 @@ public final class ReplicaCleaner {
         cleanUpLibvirtStart(manifest);
         removeTaps(manifest.taps());
         removeOverlays(manifest);
+        releaseSharedDisks(manifest);
     }
 
     public void removeExistingTaps(Manifest manifest) {
@@ -155,6 +159,13 @@ public final class ReplicaCleaner {
         packetFilter.closeTaps(manifest.taps());
         cleanUpLibvirtStart(manifest);
         removeOverlays(manifest);
+        releaseSharedDisks(manifest);
+    }
+
+    private void releaseSharedDisks(Manifest manifest) {
+        if (!manifest.isMirror()) {
+            new SharedDisks(settings, manifest.replicaId(), manifest.spec()).release();
+        }
     }
 
     /**

@@ -2,7 +2,6 @@ package dev.belay.qemu.replica;
 
 import dev.belay.os.BootClock;
 import dev.belay.os.TimeMark;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.watchdog.Watchdog;
 import java.io.IOException;
@@ -169,8 +168,7 @@ public final class ReplicaWatchdogs {
     }
 
     private boolean holdsDiskLock() {
-        return !replica.manifest().isMirror()
-                && !DiskFiles.writableSharedDiskIndexes(replica.spec()).isEmpty();
+        return !replica.manifest().isMirror() && replica.spec().locksSharedFile();
     }
 
     /** Pauses the replica until the next lease grant, if pausing is enabled. */

@@ -9,10 +9,11 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
-import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.storage.DiskStorage;
+import dev.belay.qemu.storage.SharedDisks;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -46,12 +47,11 @@ public final class StorageDaemon {
     }
 
     /** Opens the disks, exports them over NBD, and returns the port. */
-    public int listenAndExport(
-            ReplicaId replicaId, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
+    public int listenAndExport(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {
         // Send all commands before waiting for the first reply. The daemon executes them in order.
         var pendingOpens = new ArrayList<Runnable>();
         for (var diskIndex : diskIndexes) {
-            pendingOpens.addAll(startOpening(replicaId, spec, diskIndex, files));
+            pendingOpens.addAll(startOpening(replicaId, spec, diskIndex));
         }
         var port = findFreePort();
         var listenReply = send("nbd-server-start", nbdServerArguments(port));
@@ -60,14 +60,14 @@ public final class StorageDaemon {
         var pendingExports = new ArrayList<Runnable>();
         for (var diskIndex : diskIndexes) {
             var disk = spec.disks().get(diskIndex);
-            var path = files.file(spec.name(), disk, replicaId.epoch());
+            var storage = DiskStorage.of(settings, spec.name(), disk, replicaId.epoch());
             var reply =
                     send(
                             "block-export-add",
                             exportArguments(replicaId, spec, diskIndex).put("iothread", IOTHREAD));
             // The export can also fail with a lock conflict: if another process is reading the
             // file, opening it succeeds but write access is denied.
-            pendingExports.add(() -> awaitAdded(disk, path, reply));
+            pendingExports.add(() -> awaitAdded(disk, storage, reply));
         }
         pendingExports.forEach(Runnable::run);
         return port;
@@ -76,46 +76,54 @@ public final class StorageDaemon {
     public int listenAndExportWhenUnlocked(
             ReplicaId replicaId,
             VmSpec spec,
-            DiskFiles files,
             List<Integer> diskIndexes,
             Duration timeout,
             Runnable throwIfAborted) {
         var firstPort = findFreePort();
         var port =
                 awaitListening(firstPort, send("nbd-server-start", nbdServerArguments(firstPort)));
-        exportWhenUnlocked(replicaId, spec, files, diskIndexes, timeout, throwIfAborted);
+        exportWhenUnlocked(replicaId, spec, diskIndexes, timeout, throwIfAborted);
         return port;
     }
 
     /**
-     * Opens and exports the disks as soon as their locks are released. The NBD server must already
-     * be listening. This method can be retried after a partial failure.
+     * Opens and exports the disks as soon as their storage rejects earlier writers (safety rule
+     * 21). The NBD server must already be listening. This method can be retried after a partial
+     * failure.
      */
     public void exportWhenUnlocked(
             ReplicaId replicaId,
             VmSpec spec,
-            DiskFiles files,
             List<Integer> diskIndexes,
             Duration timeout,
             Runnable throwIfAborted) {
         var startedAt = TimeMark.now();
         var existingBlockNodes = queryNames("query-named-block-nodes", "node-name");
         var existingExports = queryNames("query-block-exports", "id");
+        var unopenedSharedDisks =
+                diskIndexes.stream()
+                        .filter(diskIndex -> !existingBlockNodes.contains("file" + diskIndex))
+                        .map(spec.disks()::get)
+                        .filter(DiskSpec::isWritableShared)
+                        .toList();
+        new SharedDisks(settings, replicaId, spec)
+                .awaitExclusion(
+                        unopenedSharedDisks, () -> startedAt.isOlderThan(timeout), throwIfAborted);
         for (var diskIndex : diskIndexes) {
             var disk = spec.disks().get(diskIndex);
-            var path = files.file(spec.name(), disk, replicaId.epoch());
+            var storage = DiskStorage.of(settings, spec.name(), disk, replicaId.epoch());
             BiConsumer<String, ObjectNode> executeWhenUnlocked =
                     (command, arguments) -> {
                         while (!tryAwaitAdded(
                                 send(command, arguments),
                                 disk,
-                                path,
+                                storage,
                                 startedAt.isOlderThan(timeout))) {
                             backOff(startedAt.elapsed());
                             throwIfAborted.run();
                         }
                     };
-            for (var blockNode : DiskNodes.forStorageDaemon(disk, diskIndex, path)) {
+            for (var blockNode : DiskNodes.forStorageDaemon(disk, diskIndex, storage)) {
                 if (!existingBlockNodes.contains(blockNode.path("node-name").asText())) {
                     executeWhenUnlocked.accept("blockdev-add", blockNode);
                 }
@@ -155,7 +163,10 @@ public final class StorageDaemon {
 
     /** Returns false if another process still has the disk locked. */
     private boolean tryAwaitAdded(
-            CompletionStage<JsonNode> reply, DiskSpec disk, Path path, boolean isLastAttempt) {
+            CompletionStage<JsonNode> reply,
+            DiskSpec disk,
+            DiskStorage storage,
+            boolean isLastAttempt) {
 
         try {
             Await.result(reply);
@@ -164,7 +175,7 @@ public final class StorageDaemon {
             if (!isLastAttempt && isLockConflict(e)) {
                 return false;
             }
-            throw openFailure(disk, path, e);
+            throw openFailure(disk, storage, e);
         }
     }
 
@@ -181,13 +192,12 @@ public final class StorageDaemon {
     /**
      * Sends the commands that open a disk. Each returned task waits for the reply to one command.
      */
-    private List<Runnable> startOpening(
-            ReplicaId replicaId, VmSpec spec, int diskIndex, DiskFiles files) {
+    private List<Runnable> startOpening(ReplicaId replicaId, VmSpec spec, int diskIndex) {
         var disk = spec.disks().get(diskIndex);
-        var path = files.file(spec.name(), disk, replicaId.epoch());
-        return DiskNodes.forStorageDaemon(disk, diskIndex, path).stream()
+        var storage = DiskStorage.of(settings, spec.name(), disk, replicaId.epoch());
+        return DiskNodes.forStorageDaemon(disk, diskIndex, storage).stream()
                 .map(blockNode -> send("blockdev-add", blockNode))
-                .<Runnable>map(reply -> () -> awaitAdded(disk, path, reply))
+                .<Runnable>map(reply -> () -> awaitAdded(disk, storage, reply))
                 .toList();
     }
 
@@ -197,11 +207,12 @@ public final class StorageDaemon {
      *
      * @param name the name of both the export and its block node
      */
-    public void addUnlockedExport(String name, DiskSpec disk, Path path) {
-        awaitAdded(disk, path, send("blockdev-add", DiskNodes.forFastPath(name, disk, 0, path)));
+    public void addUnlockedExport(String name, DiskSpec disk, DiskStorage storage) {
+        awaitAdded(
+                disk, storage, send("blockdev-add", DiskNodes.forFastPath(name, disk, 0, storage)));
         awaitAdded(
                 disk,
-                path,
+                storage,
                 send(
                         "block-export-add",
                         QmpClient.arguments()
@@ -220,7 +231,11 @@ public final class StorageDaemon {
                         .put("type", "fuse")
                         .put("mountpoint", file.toString());
         export.remove("name");
-        awaitAdded(spec.disks().get(diskIndex), file, send("block-export-add", export));
+        var disk = spec.disks().get(diskIndex);
+        awaitAdded(
+                disk,
+                DiskStorage.of(settings, spec.name(), disk, replicaId.epoch()),
+                send("block-export-add", export));
     }
 
     /**
@@ -232,7 +247,7 @@ public final class StorageDaemon {
             if (DiskNodes.isOpenOnlyInQemu(spec.disks().get(diskIndex))) {
                 removeExport(
                         QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
-                        List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
+                        DiskNodes.nodeNames(diskIndex));
             }
         }
     }
@@ -259,11 +274,12 @@ public final class StorageDaemon {
                                         QmpClient.arguments().put("node-name", blockNode))));
     }
 
-    private static void awaitAdded(DiskSpec disk, Path path, CompletionStage<JsonNode> reply) {
+    private static void awaitAdded(
+            DiskSpec disk, DiskStorage storage, CompletionStage<JsonNode> reply) {
         try {
             Await.result(reply);
         } catch (QmpException e) {
-            throw openFailure(disk, path, e);
+            throw openFailure(disk, storage, e);
         }
     }
 
@@ -272,20 +288,21 @@ public final class StorageDaemon {
         return LOCK_ERROR.matcher(e.description()).find();
     }
 
-    private static HypervisorException openFailure(DiskSpec disk, Path path, QmpException e) {
+    private static HypervisorException openFailure(
+            DiskSpec disk, DiskStorage storage, QmpException e) {
         var reason = e.description();
         return isLockConflict(e)
                 ? new HypervisorException(
                         "Disk '"
                                 + disk.name()
                                 + "' at "
-                                + path
+                                + storage
                                 + " is in use by another server or program ("
                                 + reason.lines().findFirst().orElse(reason)
                                 + "). Belay will retry. NFS can hold a failed server's lock for several minutes.",
                         false)
                 : new HypervisorException(
-                        "Disk '" + disk.name() + "' at " + path + " cannot be opened: " + reason,
+                        "Disk '" + disk.name() + "' at " + storage + " cannot be opened: " + reason,
                         true);
     }
 

@@ -33,6 +33,20 @@ public record AccessGrant(String kind, String target) {
         return write(path.toString());
     }
 
+    public static AccessGrant disk(Path path, boolean readOnly) {
+        return readOnly ? read(path.toString()) : write(path);
+    }
+
+    /**
+     * Allows TCP connections to a subnet.
+     *
+     * @param subnet ADDRESS/PREFIX
+     * @param ports LOW-HIGH
+     */
+    public static AccessGrant network(String subnet, String ports) {
+        return new AccessGrant("network", subnet + " " + ports);
+    }
+
     /** Allows listening on a Unix socket and connecting to it. */
     public static AccessGrant socket(Path path) {
         return new AccessGrant("socket", path.toString());

@@ -374,7 +374,7 @@ class ImportApiTest {
                     @Override
                     public List<String> get(Object server) {
                         return remainingTimeouts.getAndDecrement() > 0
-                                ? List.of("no response within 3 s")
+                                ? List.of("no response in time")
                                 : List.of();
                     }
                 };

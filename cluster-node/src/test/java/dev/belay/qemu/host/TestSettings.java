@@ -27,6 +27,7 @@ public final class TestSettings {
                 .sharedDiskPause(Duration.ofSeconds(15))
                 .timeout(Duration.ofSeconds(30))
                 .pairs(PairSettings.DEFAULT)
-                .confinement(ConfinementSettings.DEFAULT);
+                .confinement(ConfinementSettings.DEFAULT)
+                .storage(StorageSettings.DEFAULT);
     }
 }

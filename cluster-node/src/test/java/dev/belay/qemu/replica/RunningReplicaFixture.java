@@ -87,7 +87,7 @@ final class RunningReplicaFixture {
                 new ReplicaCleaner(
                         new PacketFilter("belay_test", Duration.ofMillis(250)),
                         new DiskCopyFiles(settings),
-                        settings.runDir());
+                        settings);
         return new Replica(manifest, files, cleaner, events::add);
     }
 }

@@ -22,6 +22,7 @@ import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.runtime.Manifest;
@@ -79,7 +80,8 @@ class PairCommandsAndFilesTest {
                 Duration.ofSeconds(90),
                 QemuSettings.DEFAULT_TIMEOUT,
                 PairSettings.DEFAULT,
-                ConfinementSettings.DEFAULT);
+                ConfinementSettings.DEFAULT,
+                StorageSettings.DEFAULT);
     }
 
     private static VmSpec spec(DiskSpec... disks) {

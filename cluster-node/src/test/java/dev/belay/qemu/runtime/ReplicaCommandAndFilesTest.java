@@ -23,6 +23,7 @@ import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.host.TestSettings;
 import dev.belay.qemu.network.TapNames;
@@ -74,7 +75,8 @@ class ReplicaCommandAndFilesTest {
                     Duration.ofSeconds(90),
                     QemuSettings.DEFAULT_TIMEOUT,
                     PairSettings.DEFAULT,
-                    ConfinementSettings.DEFAULT);
+                    ConfinementSettings.DEFAULT,
+                    StorageSettings.DEFAULT);
 
     private static VmSpec vmSpec(Optional<KernelBoot> kernelBoot) {
         return VmSpec.of(REPLICA_ID.vm(), 512)

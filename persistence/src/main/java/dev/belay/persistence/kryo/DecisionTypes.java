@@ -10,6 +10,7 @@ import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -108,7 +109,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.extensible(226, SerializationDefaults.PROBLEM, 2);
         registry.nested(227, DiskHistory.EpochRange.class);
         registry.nested(228, DiskHistory.Inheritance.class);
-        registry.extensible(205, SerializationDefaults.VM, 6, 6, 6, 7);
+        registry.extensible(205, SerializationDefaults.VM, 6, 6, 6, 8);
         registry.extensible(252, SerializationDefaults.VM.intent(), 3, 4, 6);
         registry.extensible(253, SerializationDefaults.VM.failureHistory(), 4);
         registry.extensible(254, SerializationDefaults.VM.diskState(), 2);
@@ -300,6 +301,9 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(831, DiskJob.Kind.class, since(4));
         registry.persisted(832, "vm.DiskJobBegan/1", VmEvent.DiskJobBegan.class, since(4));
         registry.persisted(833, "vm.DiskJobEnded/1", VmEvent.DiskJobEnded.class, since(4));
+        registry.nested(837, SharedDiskStatus.class, since(4));
+        registry.persisted(
+                838, "vm.SharedDisksChecked/1", VmEvent.SharedDisksChecked.class, since(4));
         registry.persisted(262, "vm.PlacementTried/1", VmEvent.PlacementTried.class);
         registry.persisted(263, "vm.NoServerFound/1", VmEvent.NoServerFound.class);
         registry.persisted(264, "vm.RightGranted/1", VmEvent.StartGranted.class);
@@ -487,6 +491,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(834, VmInput.BeginDiskJob.class, since(4));
         registry.nested(835, VmInput.DiskJobFinished.class, since(4));
         registry.nested(836, VmAction.CheckDiskJob.class, since(4));
+        registry.nested(839, VmInput.ReportSharedDisks.class, since(4));
         registry.nested(476, VmInput.DisksGrown.class, since(3));
         registry.nested(477, VmAction.GrowDisks.class, since(3));
     }

@@ -2,6 +2,7 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
+import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
@@ -20,6 +21,8 @@ import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.PairHeartbeats;
+import dev.belay.replica.SharedDiskCopy;
+import dev.belay.replica.SharedDiskProbe;
 import dev.belay.server.DrillActor;
 import dev.belay.server.LegacyPairMessages;
 import dev.belay.server.ServerEntity;
@@ -149,6 +152,21 @@ public final class MessageTypes implements KryoTypes {
                 ServerQueryHandler.DiskCopyInspected.class,
                 since(4));
         registry.nested(924, DiskCopyStatus.class, since(4));
+        registry.message(
+                870,
+                "node.InspectSharedDisks",
+                ServerQueryHandler.InspectSharedDisks.class,
+                since(4));
+        registry.message(
+                871,
+                "node.SharedDisksInspected",
+                ServerQueryHandler.SharedDisksInspected.class,
+                since(4));
+        registry.nested(872, SharedDiskProbe.class, since(4));
+        registry.nested(873, SharedDiskReport.class, since(4));
+        registry.message(
+                874, "node.WriteSharedDisk", ServerQueryHandler.WriteSharedDisk.class, since(4));
+        registry.nested(875, SharedDiskCopy.class, since(4));
         registry.message(562, "node.RemoveDisk", ServerQueryHandler.RemoveDisk.class);
         registry.message(563, "node.DiskRemoved", ServerQueryHandler.RemovalResult.class);
         registry.nested(564, DiskFile.class);

@@ -10,6 +10,7 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
@@ -679,6 +680,14 @@ class StoredTypesTest {
                         new VmEvent.DiskJobEnded(
                                 TIMESTAMP,
                                 new DiskJob(DiskJob.Kind.SNAPSHOT, PRIMARY_REPLICA_ID, TIMESTAMP))),
+                Map.entry(
+                        "vm.SharedDisksChecked/1",
+                        new VmEvent.SharedDisksChecked(
+                                TIMESTAMP,
+                                new SharedDiskStatus(
+                                        Optional.of("nolock"),
+                                        List.of(ALPHA),
+                                        Duration.ofSeconds(90)))),
                 Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(TIMESTAMP)),
                 Map.entry(
                         "vm.MoveAsked/1",

@@ -13,6 +13,7 @@ import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.HealthRestarts;
+import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -109,6 +110,7 @@ public final class VmExplanation {
                                     && FailoverCoverage.hasFailoverTarget(
                                             running, running.replicaId(), view)
                                     && view.disarmPeriod().isEmpty()
+                                    && LateWrites.hazard(running.vm()).isEmpty()
                                     && !FailoverCoverage.wouldLoseQuorumWithout(
                                             running.replicaId(), view)
                             ? Protection.PROTECTED
@@ -145,6 +147,7 @@ public final class VmExplanation {
         var text =
                 describeProblem(state)
                         + describeState(state, view)
+                        + describeStorageHazard(state)
                         + describeUnhealthyServer(state, view)
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
@@ -157,6 +160,18 @@ public final class VmExplanation {
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
+    }
+
+    private static String describeStorageHazard(VmState state) {
+        return state instanceof Running || state instanceof FailingOver
+                ? LateWrites.hazard(((Present) state).vm())
+                        .map(hazard ->
+                                (state instanceof Running
+                                                ? " Not protected, because a failover would have to wait for a confirmed power-off. "
+                                                : " ")
+                                        + hazard)
+                        .orElse("")
+                : "";
     }
 
     private static String describeDeferredChange(VmState state, ClusterView view) {
@@ -310,6 +325,9 @@ public final class VmExplanation {
                                             s.spec().shutdown().seconds(),
                                             s.vm().shouldRun() ? "reboot" : "stop",
                                             vmName(s));
+            case FailingOver s when LateWrites.arePossible(s.vm()) ->
+                    "Server %1$s is down, and the shared storage cannot reject writes that it may still send. The VM waits until the server returns or is confirmed to be off. If you are certain that it is powered off, confirm that once it is fenced (if you are wrong, the disk may be corrupted): 'belay server confirm-off %1$s --yes-i-checked'."
+                            .formatted(s.lostReplica().server());
             case FailingOver s when !s.vm().shouldRun() ->
                     "Server %s is down. The VM will not restart, and will %s once fencing is confirmed."
                             .formatted(

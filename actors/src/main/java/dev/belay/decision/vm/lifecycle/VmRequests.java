@@ -8,6 +8,7 @@ import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
@@ -80,6 +81,7 @@ final class VmRequests {
             case VmInput.SetProtectionLevel(var level) ->
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
             case VmInput.BeginDiskJob(var job) -> DiskJobs.onJobStarted(state, context, job);
+            case VmInput.ReportSharedDisks report -> recordSharedDisks(state, context, report);
             case VmInput.Switchover() -> VmSolo.switchover(state, context);
             case VmInput.Migrate(var to) -> VmMigration.onRequest(state, context, to);
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
@@ -187,6 +189,17 @@ final class VmRequests {
                 || DiskJobs.isStopDeferred(state)
                 || state instanceof GoingSolo
                 || state instanceof Lockstep;
+    }
+
+    /** A late report from a lost server must not lift the need for a confirmed power-off. */
+    private static Decision<VmEvent, VmAction> recordSharedDisks(
+            Present state, VmDecisionContext context, VmInput.ReportSharedDisks report) {
+        return ReplicaIds.isInService(state, report.replica())
+                        && !report.status().equals(state.vm().sharedDisks())
+                ? new VmDecisionBuilder(context, state)
+                        .addEvent(new VmEvent.SharedDisksChecked(context.at(), report.status()))
+                        .build()
+                : VmDecisionBuilder.ignored("the report is not new, or its replica has ended");
     }
 
     private static VmDecisionBuilder recordStopRequest(VmDecisionBuilder builder, boolean delete) {

@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
@@ -57,10 +58,13 @@ public final class FutileFencing {
 
     /**
      * Returns whether a server's fence agent should cut the power after the lease has expired,
-     * because a VM waits for more than lease expiry (safety rules 14, 34). A guest on its only disk
-     * copy is not powered off merely for a peer that another VM has dropped.
+     * because a VM waits for more than lease expiry (safety rules 14, 21, 34). A guest on its only
+     * disk copy is not powered off merely for a peer that another VM has dropped.
      */
     public static boolean needsPowerOff(ServerName server, Collection<Present> vms) {
+        if (vms.stream().anyMatch(vm -> mayWriteLate(server, vm))) {
+            return true;
+        }
         var onlyCopies = vms.stream().filter(vm -> OnlyCopy.isOn(vm, server)).toList();
         var pairs = vms.stream().filter(vm -> UnreachablePairs.hasPairMemberOn(vm, server));
         if (onlyCopies.isEmpty()) {
@@ -69,6 +73,12 @@ public final class FutileFencing {
         return onlyCopies.stream().allMatch(FutileFencing::isBeingKilled)
                 || pairs.anyMatch(
                         vm -> vm instanceof VmState.Lockstep || vm instanceof VmState.FailingOver);
+    }
+
+    private static boolean mayWriteLate(ServerName server, Present state) {
+        return LateWrites.arePossible(state.vm())
+                && OnlyCopy.replica(state).isEmpty()
+                && ReplicaIds.current(state).filter(id -> id.server().equals(server)).isPresent();
     }
 
     /**

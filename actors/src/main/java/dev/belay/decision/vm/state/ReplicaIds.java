@@ -95,12 +95,14 @@ public final class ReplicaIds {
      * Returns whether a replica may be running despite the proof. A lease expiry is not enough
      * while another replica of the VM is terminating, because lockstep peers can keep each other
      * running without a lease (safety rule 14). It is also not enough if only the replica's server
-     * has up-to-date disks, because the replica then needs no lease (safety rule 34).
+     * has up-to-date disks, because the replica then needs no lease (safety rule 34), or if its
+     * queued writes could still reach a shared disk (safety rule 21).
      */
     public static boolean mayRunDespiteProof(Vm vm, ReplicaId replica, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE
                 && (!vm.terminatingReplicas().isEmpty()
-                        || vm.hasUpToDateDisksOnlyOn(replica.server()));
+                        || vm.hasUpToDateDisksOnlyOn(replica.server())
+                        || LateWrites.arePossible(vm));
     }
 
     public static boolean reportsServerLoss(VmInput input, ReplicaId replicaId) {

@@ -4,6 +4,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
@@ -36,6 +37,7 @@ import java.util.stream.Stream;
  *
  * @param epoch the sequence number of the latest replica
  * @param jobs the long-running jobs that are reading the VM's disks
+ * @param sharedDisks what the servers last found out about the shared storage
  */
 @RecordBuilder
 public record Vm(
@@ -45,7 +47,8 @@ public record Vm(
         @WireName("copies") DiskState diskState,
         @WireName("second") PeerState peerState,
         @WireName("trouble") Optional<Problem> problem,
-        List<DiskJob> jobs)
+        List<DiskJob> jobs,
+        SharedDiskStatus sharedDisks)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -60,7 +63,15 @@ public record Vm(
             DiskState diskState,
             PeerState peerState,
             Optional<Problem> problem) {
-        this(intent, epoch, failureHistory, diskState, peerState, problem, List.of());
+        this(
+                intent,
+                epoch,
+                failureHistory,
+                diskState,
+                peerState,
+                problem,
+                List.of(),
+                SharedDiskStatus.SAFE);
     }
 
     /**

@@ -5,6 +5,7 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
@@ -78,6 +79,9 @@ public sealed interface VmEvent extends JournalEvent {
     record DiskJobBegan(Instant at, DiskJob job) implements VmEvent {}
 
     record DiskJobEnded(Instant at, DiskJob job) implements VmEvent {}
+
+    /** The servers' findings about the VM's shared storage have changed. */
+    record SharedDisksChecked(Instant at, SharedDiskStatus status) implements VmEvent {}
 
     record LevelChanged(Instant at, ProtectionLevel level) implements VmEvent {}
 

@@ -156,6 +156,8 @@ public final class VmEventHandler {
                                     Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
             case VmEvent.DiskJobEnded(_, var job) ->
                     retainDiskJobs(state, other -> !other.equals(job));
+            case VmEvent.SharedDisksChecked(_, var status) ->
+                    withVm(state, vm.withSharedDisks(status));
             case VmEvent.DiskGrowthBegan _ -> withVm(state, vm.withResizingDisks(true));
             case VmEvent.DiskGrowthEnded _ -> withVm(state, vm.withResizingDisks(false));
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->

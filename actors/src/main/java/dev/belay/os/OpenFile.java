@@ -1,0 +1,96 @@
+package dev.belay.os;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+
+import java.io.IOException;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.invoke.MethodHandle;
+import java.nio.file.Path;
+
+/** A file descriptor, for the kinds of locking that Java lacks. All methods block. */
+public final class OpenFile implements AutoCloseable {
+    private static final int O_RDWR = 2;
+    private static final int O_EXCL = 0x80;
+    private static final int O_CLOEXEC = 0x80000;
+    private static final int F_OFD_SETLK = 37;
+    private static final short F_WRLCK = 1;
+    private static final int EACCES = 13;
+    private static final int EBUSY = 16;
+    private static final int FLOCK_BYTES = 32;
+
+    private static final MethodHandle OPEN =
+            KernelCall.downcall("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
+    private static final MethodHandle FCNTL =
+            KernelCall.downcall(
+                    "fcntl",
+                    FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS),
+                    Linker.Option.firstVariadicArg(2));
+
+    private final int descriptor;
+
+    private OpenFile(int descriptor) {
+        this.descriptor = descriptor;
+    }
+
+    public static OpenFile forLocking(Path file) throws IOException {
+        int result = open(file, O_RDWR);
+        if (result < 0) {
+            throw new IOException("cannot open %s: error %d".formatted(file, -result));
+        }
+        return new OpenFile(result);
+    }
+
+    /**
+     * Returns whether the kernel uses a block device or a part of it, as for a mount or for LVM.
+     */
+    public static boolean isClaimed(Path device) throws IOException {
+        int result = open(device, O_EXCL);
+        if (result >= 0) {
+            new OpenFile(result).close();
+        }
+        return result == -EBUSY;
+    }
+
+    /** Returns the descriptor, or the negated error number. */
+    private static int open(Path file, int flags) throws IOException {
+        return KernelCall.run((arena, callState) -> {
+            int result =
+                    (int)
+                            OPEN.invokeExact(
+                                    callState,
+                                    arena.allocateFrom(file.toString()),
+                                    flags | O_CLOEXEC);
+            return result < 0 ? -KernelCall.errno(callState) : result;
+        });
+    }
+
+    /**
+     * Locks one byte as QEMU does, and returns false if it is locked already. Unlike Java's locks,
+     * this one stays when the process closes another descriptor of the file.
+     */
+    public boolean tryLock(long offset) throws IOException {
+        return KernelCall.run((arena, callState) -> {
+            var lock = arena.allocate(FLOCK_BYTES, Long.BYTES);
+            lock.set(JAVA_SHORT, 0, F_WRLCK);
+            lock.set(JAVA_LONG, 8, offset);
+            lock.set(JAVA_LONG, 16, 1L);
+            if ((int) FCNTL.invokeExact(callState, descriptor, F_OFD_SETLK, lock) == 0) {
+                return true;
+            }
+            int error = KernelCall.errno(callState);
+            if (error != KernelCall.EAGAIN && error != EACCES) {
+                throw new IOException("cannot lock the file: error " + error);
+            }
+            return false;
+        });
+    }
+
+    @Override
+    public void close() throws IOException {
+        KernelCall.run((_, callState) -> KernelCall.close(callState, descriptor));
+    }
+}

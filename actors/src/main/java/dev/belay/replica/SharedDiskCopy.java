@@ -1,0 +1,11 @@
+package dev.belay.replica;
+
+import java.util.Optional;
+
+/**
+ * Asks a server to make a new raw disk on shared storage. Nothing that holds data is overwritten.
+ *
+ * @param target a file or Ceph image that does not exist yet, or a blank LUN
+ * @param image the file to copy, or empty to only check the target
+ */
+public record SharedDiskCopy(String target, Optional<String> image, String imageFormat) {}

@@ -1,0 +1,83 @@
+package dev.belay.feature.importing;
+
+import dev.belay.feature.vm.StorageChoice;
+import dev.belay.importer.disk.ImportStagingArea;
+import dev.belay.job.ProgressJob;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.replica.SharedDiskCopy;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** Moves the converted disks of an import from the staging directory to shared storage. */
+final class SharedDiskImport {
+    private final ImportStagingArea stagingArea;
+    private final StorageChoice choice;
+    private final ProgressJob job;
+    private final Instant startedAt = Instant.now();
+    private final List<String> writtenPaths = new ArrayList<>();
+
+    SharedDiskImport(ImportStagingArea stagingArea, StorageChoice choice, ProgressJob job) {
+        this.stagingArea = stagingArea;
+        this.choice = choice;
+        this.job = job;
+    }
+
+    private Map<String, String> targets(VmSpec spec) {
+        var disks =
+                spec.disks().stream()
+                        .filter(disk -> !disk.isFirmwareStorage())
+                        .map(DiskSpec::name)
+                        .toList();
+        return choice.targets(spec.name().value(), disks, Optional.empty(), startedAt);
+    }
+
+    /** Fails before hours are spent on the conversion. */
+    void checkTargets(VmSpec spec) {
+        targets(spec).values().forEach(target -> write(target, Optional.empty()));
+    }
+
+    /** Returns the specification with the new disks. */
+    VmSpec moveDisks(VmSpec spec, Path stagingDirectory) throws IOException {
+        var targets = targets(spec);
+        var disks = new ArrayList<DiskSpec>();
+        for (var disk : spec.disks()) {
+            var target = targets.get(disk.name());
+            disks.add(target == null ? disk : move(disk, target, stagingDirectory));
+        }
+        return spec.withDisks(disks);
+    }
+
+    private DiskSpec move(DiskSpec disk, String target, Path stagingDirectory) throws IOException {
+        var image = disk.path().map(Path::of).orElse(stagingDirectory.resolve("blank"));
+        if (disk.path().isEmpty()) {
+            try (var blank = new RandomAccessFile(image.toFile(), "rw")) {
+                blank.setLength((long) disk.sizeMiB() << 20);
+            }
+        }
+        write(target, Optional.of(image.toString()));
+        writtenPaths.add(target);
+        Files.delete(image);
+        return new DiskSpec(
+                disk.name(), DiskKind.SHARED, Optional.of(target), "raw", 0, false, disk.bus());
+    }
+
+    private void write(String target, Optional<String> image) {
+        stagingArea.write(new SharedDiskCopy(target, image, "raw"), job);
+    }
+
+    String describeLeftovers() {
+        return writtenPaths.isEmpty()
+                ? ""
+                : " These new disks remain; delete them unless a VM uses them: "
+                        + String.join(", ", writtenPaths);
+    }
+}

@@ -1,0 +1,148 @@
+package dev.belay.feature.vm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.http.ApiContext;
+import dev.belay.http.HandlerGroup;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.http.TaskRegistry;
+import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
+import dev.belay.model.ServerName;
+import dev.belay.replica.SharedDiskCopy;
+import dev.belay.server.ServerQueryHandler;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import org.apache.pekko.stream.javadsl.Source;
+
+/**
+ * Writes a backup's images to new disks on shared storage, before any VM refers to them. The
+ * original disks are never touched (safety rule 29).
+ */
+public final class SharedDiskRestore {
+    private final ApiContext api;
+    private final ObjectNode spec;
+    private final Map<String, String> targets;
+    private final List<String> writtenPaths = new CopyOnWriteArrayList<>();
+
+    /**
+     * Plans the restore.
+     *
+     * @param spec the backup's specification, which {@link #run} changes to name the new disks
+     * @param original the VM whose shared disks show where the new ones belong, if it exists
+     */
+    public SharedDiskRestore(
+            ApiContext api, ObjectNode spec, StorageChoice choice, String original) {
+        this.api = api;
+        this.spec = spec;
+        var originalSpec =
+                api.reader().vms().stream()
+                        .filter(vm -> vm.name().value().equals(original))
+                        .map(VmState.Present::spec)
+                        .findFirst();
+        var names = savedDisks().stream().map(disk -> disk.path("name").asText()).toList();
+        targets = choice.targets(spec.path("name").asText(), names, originalSpec, Instant.now());
+    }
+
+    /** UEFI variables and TPM state stay mirrored. */
+    private List<ObjectNode> savedDisks() {
+        return spec.path("disks")
+                .valueStream()
+                .filter(disk -> text(disk, "kind").equalsIgnoreCase("mirrored"))
+                .filter(disk -> text(disk, "image").startsWith("/"))
+                .filter(disk -> !text(disk, "bus").matches("(?i)flash|tpm"))
+                .map(ObjectNode.class::cast)
+                .toList();
+    }
+
+    private static String text(JsonNode disk, String field) {
+        return disk.path(field).asText();
+    }
+
+    public boolean isNeeded() {
+        return !targets.isEmpty();
+    }
+
+    /**
+     * Checks all targets, writes them, and then continues with {@code next}.
+     *
+     * @param server a server that can read the images
+     */
+    public Source<ProgressLine, ?> run(ServerName server, Supplier<Source<ProgressLine, ?>> next) {
+        if (!isNeeded()) {
+            return next.get();
+        }
+        SharedDiskSurvey.requireSupportedByCluster(api.reader());
+        var disks =
+                savedDisks().stream()
+                        .filter(disk -> targets.containsKey(text(disk, "name")))
+                        .toList();
+        var steps = new ArrayList<Supplier<Source<ProgressLine, ?>>>();
+        disks.forEach(disk -> steps.add(() -> send(server, disk, Optional.empty())));
+        disks.forEach(disk -> steps.add(() -> write(server, disk)));
+        steps.add(next);
+        return inSequence(steps).map(this::nameLeftovers);
+    }
+
+    private static Source<ProgressLine, ?> inSequence(
+            List<Supplier<Source<ProgressLine, ?>>> steps) {
+        var first = steps.getFirst().get();
+        return steps.size() == 1
+                ? first
+                : TaskRegistry.chain(first, _ -> inSequence(steps.subList(1, steps.size())));
+    }
+
+    private Source<ProgressLine, ?> write(ServerName server, ObjectNode disk) {
+        return send(server, disk, Optional.of(text(disk, "image")))
+                .map(line -> {
+                    if (line.done()) {
+                        writtenPaths.add(targetOf(disk));
+                        disk.remove(List.of("image", "sizeMiB"));
+                        disk.put("kind", "shared").put("path", targetOf(disk)).put("format", "raw");
+                    }
+                    return line;
+                });
+    }
+
+    private String targetOf(JsonNode disk) {
+        return targets.getOrDefault(text(disk, "name"), "");
+    }
+
+    private Source<ProgressLine, ?> send(ServerName server, JsonNode disk, Optional<String> image) {
+        var copy =
+                new SharedDiskCopy(
+                        targetOf(disk),
+                        image,
+                        text(disk, "format").equals("raw") ? "raw" : "qcow2");
+        var reply =
+                HandlerGroup.await(
+                        api.servers()
+                                .openStream(
+                                        server,
+                                        replyTo ->
+                                                new ServerQueryHandler.WriteSharedDisk(
+                                                        copy, replyTo)));
+        return ProgressChannel.decode(
+                ReplyAwaiter.getOrThrow(
+                        reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
+    }
+
+    /** They are not deleted, because a request whose outcome is unknown may have used them. */
+    private ProgressLine nameLeftovers(ProgressLine line) {
+        return line.error()
+                .filter(_ -> !writtenPaths.isEmpty())
+                .map(error ->
+                        ProgressLine.failed(
+                                "%s These new disks remain; delete them unless a VM uses them: %s"
+                                        .formatted(
+                                                error.replace(VmResource.NOTHING_CHANGED, ""),
+                                                String.join(", ", writtenPaths))))
+                .orElse(line);
+    }
+}

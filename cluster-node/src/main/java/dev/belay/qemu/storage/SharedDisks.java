@@ -1,0 +1,118 @@
+package dev.belay.qemu.storage;
+
+import dev.belay.decision.vm.state.LateWrites;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
+import dev.belay.os.Threads;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.HypervisorException;
+import dev.belay.replica.SharedDiskProbe;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Takes one instance of a VM through the steps of {@link DiskStorage} for its shared disks. */
+public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec) {
+    private static final Logger log = LoggerFactory.getLogger(SharedDisks.class);
+    private static final long RETRY_MILLIS = 500;
+
+    /** An older coordinator would fail a VM on a block device over without a power-off. */
+    public void requireSupportedBy(int clusterVersion) {
+        if (clusterVersion < SharedDiskProbe.MIN_CLUSTER_VERSION
+                && LateWrites.blockDevice(spec).isPresent()) {
+            throw new HypervisorException(
+                    "A shared block device can be used only once the update is final.", false);
+        }
+    }
+
+    /**
+     * Blocks until the storage of these disks rejects earlier writers, or throws with the reason.
+     */
+    public void awaitExclusion(
+            List<DiskSpec> disks, BooleanSupplier isOverdue, Runnable throwIfAborted) {
+        forEachAtOnce(disks, disk -> awaitExclusion(disk, isOverdue, throwIfAborted));
+    }
+
+    private void awaitExclusion(DiskSpec disk, BooleanSupplier isOverdue, Runnable throwIfAborted) {
+        var storage = DiskStorage.of(settings, disk);
+        while (true) {
+            throwIfAborted.run();
+            Optional<String> obstacle;
+            try {
+                obstacle = storage.exclude(Writer.of(replica));
+            } catch (HypervisorException e) {
+                throw namingDisk(disk, e);
+            }
+            if (obstacle.isEmpty()) {
+                return;
+            }
+            if (isOverdue.getAsBoolean() || !Await.sleepMillis(RETRY_MILLIS)) {
+                throw new HypervisorException(
+                        "Disk '%s' (%s) is in use. %s Belay will retry."
+                                .formatted(disk.name(), storage, obstacle.get()),
+                        false);
+            }
+        }
+    }
+
+    /** Call this after the disks are open, and before the guest runs. This method blocks. */
+    public void recordWriter() {
+        forEachAtOnce(
+                disks(),
+                disk -> {
+                    try {
+                        DiskStorage.of(settings, disk).recordWriter(Writer.of(replica));
+                    } catch (HypervisorException e) {
+                        throw namingDisk(disk, e);
+                    }
+                });
+    }
+
+    /** Ceph commits its blocklist once a second, so one disk after another would add up. */
+    private static void forEachAtOnce(List<DiskSpec> disks, Consumer<DiskSpec> step) {
+        var steps =
+                disks.stream()
+                        .map(disk ->
+                                CompletableFuture.runAsync(
+                                        () -> step.accept(disk), Thread::startVirtualThread))
+                        .toArray(CompletableFuture[]::new);
+        Await.result(CompletableFuture.allOf(steps));
+    }
+
+    /**
+     * Frees the disks for other users, once the instance's processes have exited. This happens in
+     * the background and may fail, because the VM's next start does not depend on it.
+     */
+    public void release() {
+        for (var disk : disks()) {
+            if (disk.isOnCephOrLun()) {
+                Threads.daemon("release-" + replica.vm()).start(() -> release(disk));
+            }
+        }
+    }
+
+    private void release(DiskSpec disk) {
+        try {
+            DiskStorage.of(settings, disk).release(Writer.of(replica));
+        } catch (HypervisorException e) {
+            log.info("{} could not release disk {}: {}", replica, disk.name(), e.getMessage());
+        }
+    }
+
+    private List<DiskSpec> disks() {
+        return spec.disks().stream().filter(DiskSpec::isWritableShared).toList();
+    }
+
+    private static HypervisorException namingDisk(DiskSpec disk, HypervisorException cause) {
+        return new HypervisorException(
+                "Disk '%s' (%s) cannot be opened. %s"
+                        .formatted(disk.name(), disk.path().orElseThrow(), cause.getMessage()),
+                cause.isRetryableElsewhere());
+    }
+}

@@ -1,0 +1,70 @@
+package dev.belay.qemu.storage;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class CephImageStatusTest {
+    private static final Writer WEB_5 = new Writer("web", 5);
+
+    private static CephImageStatus status(String... lines) {
+        return CephImageStatus.parse("size 512\n" + String.join("\n", lines)).orElseThrow();
+    }
+
+    @Test
+    void evictsEarlierInstanceEvenIfItHasNotWritten() {
+        assertThat(status("watcher old", "writer web 4 old").clientsToEvict(WEB_5))
+                .containsExactly("old");
+        assertThat(status("owner old", "writer web 4 old").clientsToEvict(WEB_5))
+                .containsExactly("old");
+        assertThat(status("writer web 4 old").clientsToEvict(WEB_5)).isEmpty();
+    }
+
+    @Test
+    void delayedStartNeitherEvictsNorReplacesLaterInstance() {
+        var status = status("watcher new", "watcher delayed", "owner new", "writer web 6 new");
+
+        assertThat(status.findOtherClient(WEB_5)).isPresent();
+        assertThat(status.clientsToEvict(WEB_5)).isEmpty();
+        assertThat(status.recordFor(WEB_5)).isEmpty();
+    }
+
+    @Test
+    void recordOfEarlierClusterDoesNotBlock() {
+        var status = status("watcher mine", "writer web 99 gone");
+
+        assertThat(status.recordFor(WEB_5).orElseThrow()).hasToString("web 5 mine");
+    }
+
+    @Test
+    void unknownClientBlocksStartButOnlyItsLockBlocksFailover() {
+        assertThat(status("watcher other", "writer web 4 old").findOtherClient(WEB_5))
+                .contains("other");
+        assertThat(status("watcher other", "writer db 1 other").findOtherClient(WEB_5))
+                .contains("other");
+        assertThat(status("watcher other", "owner old", "writer web 4 old").findOtherClient(WEB_5))
+                .isEmpty();
+        assertThat(
+                        status("watcher other", "watcher old", "owner other", "writer web 4 old")
+                                .findOtherClient(WEB_5))
+                .contains("other");
+    }
+
+    @Test
+    void evictsOnlyLockHolderOfSeveralRecordedClients() {
+        var status =
+                status("watcher reader", "watcher old", "owner old", "writer web 4 reader old");
+
+        assertThat(status.clientsToEvict(WEB_5)).containsExactly("old");
+    }
+
+    @Test
+    void confinedClientNeedsMonitorAddresses() {
+        assertThat(
+                        CephStorage.listsMonitorAddresses(
+                                "[global]\n\tmon_host = [v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0] [fd00::a] # three"))
+                .isTrue();
+        assertThat(CephStorage.listsMonitorAddresses("mon host = ceph1.example.org")).isFalse();
+        assertThat(CephStorage.listsMonitorAddresses("[global]\nfsid = 1")).isFalse();
+    }
+}
