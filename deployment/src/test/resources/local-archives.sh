@@ -36,13 +36,14 @@ suite() { # <archive> <suite>
 
 # Publishes the directory "tree" as a package.
 add_package() { # <archive> <suite> <name> <version> <control field>…
-  local deb=unsigned/$1/$2.deb hash
+  local deb=unsigned/$1/$2-$3.deb index=unsigned/$1/dists/$2/main/binary-amd64 hash
   mkdir -p tree/DEBIAN
   printf '%s\n' "Package: $3" "Version: $4" 'Architecture: amd64' 'Maintainer: test' 'Description: test' "${@:5}" >tree/DEBIAN/control
   dpkg-deb --root-owner-group -Znone --build tree "$deb" >/dev/null
   hash=$(sha256sum <"$deb")
-  printf '%s\n' "$(<tree/DEBIAN/control)" "Filename: $2.deb" "Size: $(stat -c %s "$deb")" "SHA256: ${hash%% *}" \
-    >"unsigned/$1/dists/$2/main/binary-amd64/Packages"
+  printf '%s\n' "$(<tree/DEBIAN/control)" "Filename: $2-$3.deb" "Size: $(stat -c %s "$deb")" "SHA256: ${hash%% *}" '' \
+    >"$index/$3.entry"
+  cat "$index"/*.entry >"$index/Packages"
   rm -r tree
   suite "$1" "$2"
 }
@@ -55,11 +56,14 @@ add_wg() { # <archive> <suite> <version>
 
 add_qemu() { # <suite> <version>
   local libraries=tree/usr/lib/x86_64-linux-gnu
-  mkdir -p tree/usr/share/{OVMF,ovmf,qemu,doc} $libraries/swtpm
+  mkdir -p tree/usr/share/{OVMF,ovmf,qemu,doc} $libraries/{swtpm,qemu}
   echo data | tee tree/usr/share/{qemu/OVMF,OVMF/OVMF_{CODE_4M,CODE_4M.secboot,VARS_4M.ms}}.fd >$libraries/swtpm/library
   printf '%s\n' '#!/bin/sh' "echo QEMU emulator version $2" >$libraries/ld-linux-x86-64.so.2
   chmod +x $libraries/ld-*
   add_package debian "$1" qemu-system-x86 "1:$2" 'Source: qemu' 'Provides: qemu-utils, ovmf, swtpm'
+  mkdir -p $libraries/qemu
+  echo driver >$libraries/qemu/block-rbd.so
+  add_package debian "$1" qemu-block-extra "1:$2" 'Source: qemu'
 }
 
 for name in $debian_suites; do suite debian "$name"; done

@@ -41,7 +41,7 @@ class ChaosTest {
      */
     private static final LabCluster.Layout CLUSTER_LAYOUT =
             new LabCluster.Layout(
-                    2, false, true, LabCluster.ClusterChange.NOTHING, Optional.empty(), 2);
+                    2, false, true, false, LabCluster.ClusterChange.NOTHING, Optional.empty(), 2);
 
     private static final Pattern RELEVANT_LINE =
             Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");

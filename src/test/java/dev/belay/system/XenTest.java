@@ -35,49 +35,14 @@ class XenTest {
     private static final List<String> NODES = List.of("witness", "alpha", "bravo");
     private static final List<String> SERVERS = NODES.subList(1, 3);
 
-    /**
-     * A JVM runs about fifty times slower on an emulated Xen host. To tolerate that, the two
-     * servers have long timeouts and are not Raft voters. Periodic messages have long intervals, so
-     * that the slow servers can keep up with them.
-     */
+    /** Added to {@code emulated-servers.conf}. */
     private static final String CONFIG =
             """
             belay {
               node { name = %1$s, data-dir = "%2$s/data", run-dir = "%2$s/run" }
-              cluster.nodes = [
-                { name = witness, address = "10.97.0.1", role = witness, voter = true }
-                { name = alpha, address = "10.97.0.2", role = server, voter = false }
-                { name = bravo, address = "10.97.0.3", role = server, voter = false }
-              ]
-              http { address = "10.97.0.%3$d", token-file = "" }
-              lease { duration = 40s, renew-interval = 3s, kill-budget = 1s }
-              membership { confirm-silent = 5s, absent = 2m }
-              qemu { accel = tcg, confine = false }
-              lockstep.preflight = trust
-            }
-            pekko.scheduler.tick-duration = 100ms
-            pekko.actor.creation-timeout = 2m
-            pekko.logger-startup-timeout = 2m
-            pekko.stream.materializer.subscription-timeout.timeout = 2m
-            pekko.io.tcp.register-timeout = 2m
-            pekko.remote.artery.advanced {
-              tcp.connection-timeout = 1m
-              handshake-timeout = 2m
-              handshake-retry-interval = 2s
-              inject-handshake-interval = 10s
-              outbound-restart-backoff = 5s
-            }
-            pekko.cluster {
-              scheduler.tick-duration = 100ms
-              sharding.distributed-data.gossip-interval = 30s
-              sharding { retry-interval = 5s, waiting-for-state-timeout = 20s, updating-state-timeout = 20s, rebalance-interval = 1m }
-              failure-detector { heartbeat-interval = 5s, acceptable-heartbeat-pause = 20s, expected-response-after = 20s }
-              split-brain-resolver.stable-after = 10m
-              gossip-interval = 6s
-              leader-actions-interval = 4s
-              unreachable-nodes-reaper-interval = 4s
-              seed-node-timeout = 5s
-              retry-unsuccessful-join-after = 20s
+              http.address = "10.97.0.%3$d"
+              qemu.confine = false
+              storage.file-locks = trust
             }
             """;
 
@@ -199,8 +164,11 @@ class XenTest {
         var config =
                 Files.writeString(
                         sharedDirectory.resolve(node + ".conf"),
-                        CONFIG.formatted(
-                                node, isServer ? "/var/lib/belay" : sharedDirectory, lastOctet));
+                        Files.readString(Path.of("resources/emulated-servers.conf"))
+                                + CONFIG.formatted(
+                                        node,
+                                        isServer ? "/var/lib/belay" : sharedDirectory,
+                                        lastOctet));
         var nodeCommand =
                 LabOptions.defaultNodeCommand().stream()
                         .map(Tool::shellQuote)

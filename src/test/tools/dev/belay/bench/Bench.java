@@ -20,6 +20,7 @@ import picocli.CommandLine.Spec;
             LinkBench.class,
             RestoreBench.class,
             ScaleBench.class,
+            StorageBench.class,
             WorkloadBench.class
         })
 public final class Bench implements Runnable {

@@ -33,7 +33,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
     private static final String SCATTERED_4K_OPTIONS = "-s 4k -S " + 4096 * 40507;
 
     /** The reads must run first, because the writes fill the holes in the test file. */
-    private static final List<Workload> WORKLOADS =
+    static final List<Workload> WORKLOADS =
             List.of(
                     new Workload("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
                     new Workload("4K read QD32", SCATTERED_4K_OPTIONS + " -d 32"),
@@ -60,7 +60,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
 
     record Row(String file, String graph, List<Cell> cells) {}
 
-    private record Sample(int requests, double seconds, double cpuSeconds) {
+    record Sample(int requests, double seconds, double cpuSeconds) {
         double iops() {
             return requests / Math.max(0.001, seconds);
         }
@@ -215,18 +215,31 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
             DiskGraphs graphs, String imageArgument, Workload workload, int requests) {
         graphs.renewLease();
         double initialDaemonCpuSeconds = graphs.daemonCpuSeconds();
+        var sample = runBench(List.of(), imageArgument, workload, requests);
+        return new Sample(
+                requests,
+                sample.seconds(),
+                sample.cpuSeconds() + graphs.daemonCpuSeconds() - initialDaemonCpuSeconds);
+    }
+
+    /** Runs {@code qemu-img bench} once, through a wrapper command if one is given. */
+    static Sample runBench(
+            List<String> wrapper, String imageArgument, Workload workload, int requests) {
         var script = "TIMEFORMAT='%3U %3S'; time \"$0\" bench -t none --pattern 7 -c $1 $2 \"$3\"";
         var result =
                 Tool.run(
                         LockstepTestbed.TIMEOUT,
-                        List.of(
-                                "bash",
-                                "-c",
-                                script,
-                                DiskGraphs.programFromEnv("QEMU_IMG").toString(),
-                                Integer.toString(requests),
-                                workload.options(),
-                                imageArgument));
+                        Stream.concat(
+                                        wrapper.stream(),
+                                        Stream.of(
+                                                "bash",
+                                                "-c",
+                                                script,
+                                                DiskGraphs.programFromEnv("QEMU_IMG").toString(),
+                                                Integer.toString(requests),
+                                                workload.options(),
+                                                imageArgument))
+                                .toList());
         var times = TIMING_OUTPUT.matcher(result.output());
         if (!result.isSuccess() || !times.find()) {
             throw new LabException("qemu-img bench failed: " + result.errorMessage());
@@ -234,10 +247,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         return new Sample(
                 requests,
                 Double.parseDouble(times.group(1)),
-                Double.parseDouble(times.group(2))
-                        + Double.parseDouble(times.group(3))
-                        + graphs.daemonCpuSeconds()
-                        - initialDaemonCpuSeconds);
+                Double.parseDouble(times.group(2)) + Double.parseDouble(times.group(3)));
     }
 
     String formatTable() {

@@ -81,6 +81,11 @@ public final class ChaosCommand implements Callable<Integer> {
     private boolean withLibvirt;
 
     @Option(
+            names = "--ceph",
+            description = "Lab only: run Ceph, and add a VM on one of its images.")
+    private boolean withCeph;
+
+    @Option(
             names = "--links",
             paramLabel = "N",
             description =
@@ -229,8 +234,15 @@ public final class ChaosCommand implements Callable<Integer> {
                         && (withApplications || clusterChange != LabCluster.ClusterChange.NOTHING),
                 "--libvirt cannot be combined with --programs or --also");
         rejectIf(
+                withCeph
+                        && (withLibvirt
+                                || withApplications
+                                || clusterChange != LabCluster.ClusterChange.NOTHING),
+                "--ceph cannot be combined with --libvirt, --programs or --also");
+        rejectIf(
                 (withApplications
                                 || withLibvirt
+                                || withCeph
                                 || clusterChange != LabCluster.ClusterChange.NOTHING
                                 || linkCount != 1
                                 || leaseSeconds.isPresent())
@@ -272,6 +284,7 @@ public final class ChaosCommand implements Callable<Integer> {
                                     serverCount,
                                     withApplications,
                                     withLibvirt,
+                                    withCeph,
                                     clusterChange,
                                     leaseSeconds.map(Duration::ofSeconds),
                                     linkCount),

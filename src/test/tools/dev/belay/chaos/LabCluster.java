@@ -11,6 +11,8 @@ import dev.belay.lab.LinkFault;
 import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.LibvirtServer;
+import dev.belay.programs.SharedDiskVm;
+import dev.belay.programs.StorageServers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,12 +85,14 @@ final class LabCluster implements TargetCluster {
      * @param withDebianVm whether to add a lockstep VM that runs nginx and PostgreSQL
      * @param withLibvirt whether to add an adopted VM, which is a VM that libvirt defines and
      *     launches
+     * @param withCeph whether to add a VM on a Ceph image
      * @param lease the lease duration, or empty for the default
      */
     record Layout(
             int serverCount,
             boolean withDebianVm,
             boolean withLibvirt,
+            boolean withCeph,
             ClusterChange change,
             Optional<Duration> lease,
             int linkCount) {
@@ -110,9 +114,15 @@ final class LabCluster implements TargetCluster {
      */
     private final Optional<Installations> installations;
 
+    private final Optional<StorageServers> storage;
     private final List<Guest> guests;
 
-    private LabCluster(Lab lab, Optional<Installations> installations, List<Guest> guests) {
+    private LabCluster(
+            Lab lab,
+            Optional<Installations> installations,
+            Optional<StorageServers> storage,
+            List<Guest> guests) {
+        this.storage = storage;
         this.lab = lab;
         this.linkFaults = new SingleLinkFaults(lab);
         this.installations = installations;
@@ -131,9 +141,25 @@ final class LabCluster implements TargetCluster {
                         .withJoining(change == ClusterChange.JOIN)
                         .withProgress(progress)
                         .boundToThisProcess();
+        if (layout.withCeph()) {
+            progress.report("starting Ceph");
+            var storage = StorageServers.start("ceph");
+            try {
+                return start(
+                        storage.connect(options, layout.settings()),
+                        Optional.empty(),
+                        Optional.of(storage),
+                        layout,
+                        progress);
+            } catch (RuntimeException e) {
+                storage.close();
+                throw e;
+            }
+        }
         if (change != ClusterChange.UPDATE) {
             return start(
                     layout.withLibvirt() ? LibvirtServer.withLibvirt(options) : options,
+                    Optional.empty(),
                     Optional.empty(),
                     layout,
                     progress);
@@ -142,7 +168,11 @@ final class LabCluster implements TargetCluster {
         var installations = Installations.install(options.nodeNames());
         try {
             return start(
-                    installations.applyTo(options), Optional.of(installations), layout, progress);
+                    installations.applyTo(options),
+                    Optional.of(installations),
+                    Optional.empty(),
+                    layout,
+                    progress);
         } catch (RuntimeException e) {
             installations.close();
             throw e;
@@ -152,6 +182,7 @@ final class LabCluster implements TargetCluster {
     private static LabCluster start(
             LabOptions options,
             Optional<Installations> installations,
+            Optional<StorageServers> storage,
             Layout layout,
             ProgressListener progress) {
         var lab = Lab.up(options);
@@ -165,6 +196,7 @@ final class LabCluster implements TargetCluster {
             if (layout.withLibvirt()) {
                 extraGuests.add(createAdoptedGuest(lab));
             }
+            storage.ifPresent(servers -> extraGuests.add(createCephGuest(lab, servers)));
             var testGuests =
                     VMS.stream()
                             // An update test runs the previous release, which lacks the disk option
@@ -173,11 +205,24 @@ final class LabCluster implements TargetCluster {
                             .map(vm -> lab.createVm(vm.withBootTimeout(TIMEOUT)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
             return new LabCluster(
-                    lab, installations, Stream.concat(testGuests, extraGuests.stream()).toList());
+                    lab,
+                    installations,
+                    storage,
+                    Stream.concat(testGuests, extraGuests.stream()).toList());
         } catch (RuntimeException e) {
             lab.close();
             throw e;
         }
+    }
+
+    private static Guest createCephGuest(Lab lab, StorageServers storage) {
+        storage.run("rbd create --size 64M vms/chaos");
+        var guest =
+                lab.createVm(
+                        "ceph",
+                        address -> SharedDiskVm.spec("ceph", address, List.of("rbd:vms/chaos")));
+        lab.awaitGuest(guest.address(), TIMEOUT);
+        return new Guest(guest.name(), guest.address());
     }
 
     private static Guest createAdoptedGuest(Lab lab) {
@@ -448,5 +493,6 @@ final class LabCluster implements TargetCluster {
     public void close() {
         lab.close();
         installations.ifPresent(Installations::close);
+        storage.ifPresent(StorageServers::close);
     }
 }

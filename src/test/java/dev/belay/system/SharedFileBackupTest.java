@@ -1,0 +1,116 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.lab.Lab;
+import dev.belay.programs.SharedDiskVm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests backups, reverts and clones of VMs with shared files. */
+@Tag("storage")
+class SharedFileBackupTest {
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+
+    private final Lab lab = LAB.lab();
+    private final ClusterDriver cluster = new ClusterDriver(lab);
+
+    @BeforeEach
+    void finishUpdate() {
+        cluster.finishUpdate();
+    }
+
+    private String createFile(String name) throws IOException {
+        var file = Files.createDirectories(lab.sharedDirectory()).resolve(name).toString();
+        var format = name.substring(name.indexOf('.') + 1);
+        Script.run(System.getenv("BELAY_QEMU_IMG"), "create", "-q", "-f", format, file, "32M");
+        return file;
+    }
+
+    private String diskPath(String vm) {
+        return cluster.vm(vm).at("/disks/0/path").asText();
+    }
+
+    @Test
+    void sharedQcow2AndMirroredDiskAreSavedAndRevertedTogether(@TempDir Path backups)
+            throws IOException {
+        var original = createFile("mixed.qcow2");
+        var guest =
+                new GuestClient(
+                        lab.createVm(
+                                        "mixed",
+                                        address ->
+                                                SharedDiskVm.spec(
+                                                        "mixed",
+                                                        address,
+                                                        List.of(original, "mirrored")))
+                                .address());
+        var blocks = new GuestBlocks(guest, List.of("vdb"));
+        cluster.awaitReachable(guest);
+        cluster.awaitField("mixed", "protection", "^PROTECTED");
+        blocks.write('A');
+        cluster.belay("vm backup mixed --to " + backups);
+        long saved;
+        try (var client = new ContinuousClient(guest.address(), 8)) {
+            client.awaitMoreReplies(10);
+            saved = client.replyCount();
+            cluster.belay("vm snapshot mixed busy --wait");
+            client.awaitMoreReplies(10);
+            client.finish();
+        }
+        blocks.write('B');
+        long latest = guest.diskLineCount();
+        assertThat(cluster.belay("vm backup mixed --to " + backups)).doesNotContain("read in full");
+
+        long epoch = cluster.epoch("mixed");
+        cluster.belay("vm revert mixed busy --yes");
+        cluster.awaitNewerEpoch("mixed", epoch, guest);
+        assertThat(guest.diskLineCount()).isBetween(saved, latest - 10);
+        assertThat(blocks.read()).isEqualTo(blocks.all('A'));
+        assertThat(diskPath("mixed")).startsWith(lab.sharedDirectory() + "/mixed-disk0-");
+
+        cluster.belay("vm stop mixed --wait");
+        cluster.belay("vm revert mixed --undo");
+        cluster.belay("vm start mixed --wait");
+        cluster.awaitReachable(guest);
+        assertThat(diskPath("mixed")).isEqualTo(original);
+        assertThat(guest.diskLineCount()).isEqualTo(latest);
+        assertThat(blocks.read()).isEqualTo(blocks.all('B'));
+
+        try (var entries = Files.list(backups)) {
+            var incremental =
+                    entries.filter(entry -> entry.toString().contains("/mixed-"))
+                            .sorted()
+                            .toList()
+                            .getLast();
+            cluster.belay(
+                    "vm restore %s --replace --storage mirrored --wait".formatted(incremental));
+        }
+        cluster.awaitReachable(guest);
+        assertThat(cluster.vm("mixed").at("/disks/0/kind").asText()).isEqualTo("MIRRORED");
+        assertThat(guest.diskLineCount()).isEqualTo(latest);
+    }
+
+    @Test
+    void fastPathDiskIsClonedOnlyWhileStopped() throws IOException {
+        var original = createFile("fast.qcow2");
+        lab.createVm("fast", _ -> SharedDiskVm.withoutGuest("fast", List.of("fast " + original)));
+        cluster.awaitRunning("fast");
+        assertThatThrownBy(() -> cluster.belay("vm clone fast early"))
+                .hasMessageContaining("only while its VM is stopped");
+
+        cluster.belay("vm stop fast --kill --wait");
+        cluster.belay("vm clone fast copy");
+
+        assertThat(diskPath("copy")).startsWith(lab.sharedDirectory() + "/copy-disk0-");
+        Script.run(System.getenv("BELAY_QEMU_IMG"), "compare", original, diskPath("copy"));
+    }
+}
