@@ -157,17 +157,8 @@ class NfsAndLunTest {
 
         assertThat(cluster.belay("vm", "revert", "saved", "first", "--yes").output())
                 .contains("--storage disk1=lun:WWID");
-        assertThat(
-                        cluster.belay(
-                                        "vm",
-                                        "revert",
-                                        "saved",
-                                        "first",
-                                        "--yes",
-                                        "--storage",
-                                        "disk1=" + lun(9))
-                                .output())
-                .containsPattern("holds data|itself uses it");
+        assertThat(refusedRevertTo(lun(9))).containsPattern("holds data|itself uses it");
+        assertThat(refusedRevertTo(lun(2))).contains("is or was a VM's disk");
         belay("vm", "revert", "saved", "first", "--yes", "--storage", "disk1=" + lun(3));
 
         assertThat(vm("saved").at("/disks/0/path").asText()).startsWith("/mnt/vms/saved-disk0-");
@@ -180,6 +171,11 @@ class NfsAndLunTest {
                 .as("the LUN of a stopped VM still rejects other servers")
                 .containsExactlyInAnyOrder("accepted", "rejected");
         belay("vm", "backup", "saved", "--to", "/backup");
+    }
+
+    private static String refusedRevertTo(String lun) {
+        return cluster.belay("vm", "revert", "saved", "first", "--yes", "--storage", "disk1=" + lun)
+                .output();
     }
 
     @Test

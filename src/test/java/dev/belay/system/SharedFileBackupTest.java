@@ -78,6 +78,10 @@ class SharedFileBackupTest {
         assertThat(diskPath("mixed")).startsWith(lab.sharedDirectory() + "/mixed-disk0-");
 
         cluster.belay("vm stop mixed --wait");
+        var movedAway = Files.move(Path.of(original), Path.of(original + ".moved"));
+        assertThatThrownBy(() -> cluster.belay("vm revert mixed --undo"))
+                .hasMessageContaining(original);
+        Files.move(movedAway, Path.of(original));
         cluster.belay("vm revert mixed --undo");
         cluster.belay("vm start mixed --wait");
         cluster.awaitReachable(guest);

@@ -9,6 +9,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.VarHandle;
+import java.nio.file.Path;
 import java.util.stream.Stream;
 
 /** Helpers for calling C library functions and reading their {@code errno}. */
@@ -22,6 +23,13 @@ final class KernelCall {
     private static final VarHandle ERRNO =
             CALL_STATE_LAYOUT.varHandle(MemoryLayout.PathElement.groupElement("errno"));
 
+    private static final int O_CLOEXEC = 0x80000;
+    private static final MethodHandle OPEN =
+            KernelCall.downcall(
+                    "open",
+                    FunctionDescriptor.of(
+                            ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
+                    Linker.Option.firstVariadicArg(2));
     private static final MethodHandle CLOSE =
             KernelCall.downcall(
                     "close", FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
@@ -60,6 +68,12 @@ final class KernelCall {
         } catch (Throwable e) {
             throw new IllegalStateException("cannot invoke system call", e);
         }
+    }
+
+    /** Returns a descriptor that child processes do not inherit, or -1. */
+    static int open(Arena arena, MemorySegment callState, Path file, int flags) throws Throwable {
+        return (int)
+                OPEN.invokeExact(callState, arena.allocateFrom(file.toString()), flags | O_CLOEXEC);
     }
 
     static int close(MemorySegment callState, int fileDescriptor) throws Throwable {

@@ -15,15 +15,12 @@ import java.nio.file.Path;
 public final class OpenFile implements AutoCloseable {
     private static final int O_RDWR = 2;
     private static final int O_EXCL = 0x80;
-    private static final int O_CLOEXEC = 0x80000;
     private static final int F_OFD_SETLK = 37;
     private static final short F_WRLCK = 1;
     private static final int EACCES = 13;
     private static final int EBUSY = 16;
     private static final int FLOCK_BYTES = 32;
 
-    private static final MethodHandle OPEN =
-            KernelCall.downcall("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
     private static final MethodHandle FCNTL =
             KernelCall.downcall(
                     "fcntl",
@@ -37,11 +34,7 @@ public final class OpenFile implements AutoCloseable {
     }
 
     public static OpenFile forLocking(Path file) throws IOException {
-        int result = open(file, O_RDWR);
-        if (result < 0) {
-            throw new IOException("cannot open %s: error %d".formatted(file, -result));
-        }
-        return new OpenFile(result);
+        return of(file, open(file, O_RDWR));
     }
 
     /**
@@ -49,21 +42,24 @@ public final class OpenFile implements AutoCloseable {
      */
     public static boolean isClaimed(Path device) throws IOException {
         int result = open(device, O_EXCL);
-        if (result >= 0) {
-            new OpenFile(result).close();
+        if (result == -EBUSY) {
+            return true;
         }
-        return result == -EBUSY;
+        of(device, result).close();
+        return false;
+    }
+
+    private static OpenFile of(Path file, int result) throws IOException {
+        if (result < 0) {
+            throw new IOException("cannot open %s: error %d".formatted(file, -result));
+        }
+        return new OpenFile(result);
     }
 
     /** Returns the descriptor, or the negated error number. */
     private static int open(Path file, int flags) throws IOException {
         return KernelCall.run((arena, callState) -> {
-            int result =
-                    (int)
-                            OPEN.invokeExact(
-                                    callState,
-                                    arena.allocateFrom(file.toString()),
-                                    flags | O_CLOEXEC);
+            int result = KernelCall.open(arena, callState, file, flags);
             return result < 0 ? -KernelCall.errno(callState) : result;
         });
     }

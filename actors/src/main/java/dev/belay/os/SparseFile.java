@@ -17,7 +17,6 @@ import java.util.function.IntUnaryOperator;
  * system calls because Java has no API for these operations.
  */
 public final class SparseFile {
-    private static final int O_CLOEXEC = 0x80000;
     private static final int SEEK_DATA = 3;
 
     /**
@@ -27,12 +26,6 @@ public final class SparseFile {
      */
     private static final long ZFS_SEEK_STEP_BYTES = 1L << 30;
 
-    private static final MethodHandle OPEN =
-            KernelCall.downcall(
-                    "open",
-                    FunctionDescriptor.of(
-                            ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
-                    Linker.Option.firstVariadicArg(2));
     private static final MethodHandle LSEEK =
             KernelCall.downcall(
                     "lseek",
@@ -163,12 +156,7 @@ public final class SparseFile {
     private static <T> T withOpenFile(Path file, int flags, FileOperation<T> operation)
             throws IOException {
         return KernelCall.run((arena, callState) -> {
-            int descriptor =
-                    (int)
-                            OPEN.invokeExact(
-                                    callState,
-                                    arena.allocateFrom(file.toString()),
-                                    flags | O_CLOEXEC);
+            int descriptor = KernelCall.open(arena, callState, file, flags);
             if (descriptor < 0) {
                 throw ioError("opened", file, callState);
             }

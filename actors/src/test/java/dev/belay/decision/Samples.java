@@ -7,6 +7,7 @@ import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -278,5 +279,17 @@ public final class Samples {
 
     public static String typeName(Object value) {
         return value.getClass().getSimpleName();
+    }
+
+    /** Returns the state after an input, while only beta is up. A refusal changes nothing. */
+    public static VmState afterOnBeta(VmState state, VmInput input) {
+        return VmStateMachine.decide(state, ONLY_BETA_UP, input)
+                        instanceof Decision.Accepted<VmEvent, VmAction>(var events, _)
+                ? applyEvents(state, events)
+                : state;
+    }
+
+    public static VmInput alphaFenced(FencingProof.Kind kind) {
+        return new VmInput.FenceProved(ALPHA, INCARNATION_2, new FencingProof(kind, "", NOW));
     }
 }

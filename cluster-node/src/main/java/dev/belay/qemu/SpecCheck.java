@@ -399,10 +399,7 @@ public final class SpecCheck {
     private void checkImage(DiskSpec disk, String path, List<String> problems) {
         var description = "file for disk '" + disk.name() + "' at";
         if (!checkReadable(description, path, problems)) {
-            Mounts.read()
-                    .findMissingMount(Path.of(path))
-                    .map("%1$s is not mounted. Run: mount %1$s"::formatted)
-                    .ifPresent(problems::add);
+            Mounts.read().describeMissingMount(Path.of(path)).ifPresent(problems::add);
             return;
         }
         if (!disk.kind().isCreatedByBelay() && !checkStorage(disk, problems)) {

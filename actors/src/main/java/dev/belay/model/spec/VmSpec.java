@@ -196,6 +196,10 @@ public record VmSpec(
                 cdroms.stream().flatMap(drive -> drive.image().stream()));
     }
 
+    public List<DiskSpec> writableSharedDisks() {
+        return disks.stream().filter(DiskSpec::isWritableShared).toList();
+    }
+
     public boolean hasWritableSharedDisk() {
         return disks.stream().anyMatch(DiskSpec::isWritableShared);
     }

@@ -3,8 +3,12 @@ package dev.belay.decision.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
+import dev.belay.decision.Samples;
 import dev.belay.model.CalendarRetention;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -44,6 +48,25 @@ class BackupJobsTest {
                 .isInstanceOf(Decision.Rejected.class);
         assertThat(state.decide(START, new BackupJobs.SetBackupJob(JOB)))
                 .isInstanceOf(Decision.Ignored.class);
+    }
+
+    @Test
+    void jobSelectsSharedDiskUnlessItIsOnFastPath() {
+        for (boolean fastPath : List.of(false, true)) {
+            var disk =
+                    new DiskSpec(
+                            "root",
+                            DiskKind.SHARED,
+                            Optional.of("rbd:vms/web"),
+                            "raw",
+                            0,
+                            false,
+                            DiskBus.VIRTIO,
+                            fastPath,
+                            false);
+
+            assertThat(JOB.selects(Samples.SPEC.withDisks(List.of(disk)))).isEqualTo(!fastPath);
+        }
     }
 
     @Test

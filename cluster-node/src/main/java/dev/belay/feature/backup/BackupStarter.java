@@ -109,7 +109,7 @@ record BackupStarter(
                         .toList();
         var startReply =
                 isStopped
-                        ? startOnFirstAvailable(jobs)
+                        ? startOnFirstAvailable(spec, jobs)
                                 .<Source<ProgressLine, ?>>map(
                                         progress -> endWhenStarted(spec, progress))
                         : new FileSystemFreeze(
@@ -117,7 +117,7 @@ record BackupStarter(
                                 .withFrozenFileSystems(
                                         state,
                                         options.runsUnattended(),
-                                        () -> startOnFirstAvailable(jobs));
+                                        () -> startOnFirstAvailable(spec, jobs));
         boolean usesVss = !isStopped && spec.guestAgent() && spec.guestOs() == GuestOs.WINDOWS;
         var replyWithVssWarning =
                 usesVss && !history.hasBackup(spec.name())
@@ -151,10 +151,12 @@ record BackupStarter(
      * Tries the jobs, one per server with a complete disk copy, until a server accepts. If all
      * refuse, the reply lists their reasons.
      */
-    private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(List<BackupJob> jobs) {
+    private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(
+            VmSpec spec, List<BackupJob> jobs) {
+        var extraTimeout = spec.hasWritableSharedDisk() ? SHARED_STORAGE_TIMEOUT : Duration.ZERO;
         var serversByRefusal = new LinkedHashMap<String, String>();
         for (var job : jobs) {
-            var reply = recordDiskJob(job, send(job));
+            var reply = recordDiskJob(job, send(job, extraTimeout));
             if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason))) {
                 return job.context().isPresent()
                         ? reply.map(progress -> recordOnCompletion(job.disks().vm(), progress))
@@ -189,17 +191,11 @@ record BackupStarter(
                 : reply;
     }
 
-    private Reply<Source<ProgressLine, ?>> send(BackupJob job) {
+    private Reply<Source<ProgressLine, ?>> send(BackupJob job, Duration extraTimeout) {
         var server = job.disks().server();
         if (!servers.reachableServers().contains(server)) {
             return Reply.conflict("the server is unreachable; bring it back online");
         }
-        boolean readsSharedStorage =
-                reader.vms().stream()
-                        .anyMatch(vm ->
-                                vm.name().equals(job.disks().vm())
-                                        && vm.spec().hasWritableSharedDisk());
-        var extraTimeout = readsSharedStorage ? SHARED_STORAGE_TIMEOUT : Duration.ZERO;
         try {
             return HandlerGroup.await(
                             servers.openStream(

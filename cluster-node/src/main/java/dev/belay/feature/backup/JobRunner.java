@@ -104,9 +104,13 @@ final class JobRunner {
         return node.reader().state(Singletons.BACKUP_JOBS).findTarget(results.job().target());
     }
 
-    /** A VM that is busy with a migration or another backup just waits, without an alert. */
+    /**
+     * A VM that is busy with a migration or another backup just waits, without an alert. Waiting
+     * would not help a stopped VM whose disks no server can read, so that backup runs and fails.
+     */
     private boolean isReadyForBackup(VmState.Present vm) {
-        return !CompleteDiskCopies.of(vm, node.reader().view()).isEmpty()
+        return (vm instanceof VmState.Stopped
+                        || !CompleteDiskCopies.of(vm, node.reader().view()).isEmpty())
                 && vm.vm().jobs().isEmpty()
                 && DiskJobConflicts.jobRejectionReason(vm, node.reader().view()).isEmpty();
     }

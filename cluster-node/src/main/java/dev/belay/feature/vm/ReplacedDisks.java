@@ -9,7 +9,6 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import java.util.ArrayList;
@@ -79,8 +78,7 @@ final class ReplacedDisks {
 
     private static Optional<String> sharedDisksWarning(VmSpec currentSpec, VmSpec revertedSpec) {
         var replaced =
-                currentSpec.disks().stream()
-                        .filter(DiskSpec::isWritableShared)
+                currentSpec.writableSharedDisks().stream()
                         .flatMap(disk -> disk.path().stream())
                         .filter(path -> revertedSpec.files().noneMatch(path::equals))
                         .collect(joining(", "));

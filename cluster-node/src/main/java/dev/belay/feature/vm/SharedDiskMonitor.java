@@ -7,7 +7,6 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.NodeContext;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Await;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.TimeMark;
@@ -58,8 +57,7 @@ public final class SharedDiskMonitor {
                 node.model().activeVms().values().stream()
                         .map(VmState.Present::spec)
                         .filter(spec -> spec.placement().allows(node.settings().self().name()))
-                        .flatMap(spec -> spec.disks().stream())
-                        .filter(DiskSpec::isWritableShared)
+                        .flatMap(spec -> spec.writableSharedDisks().stream())
                         .flatMap(disk -> disk.path().stream())
                         .sorted()
                         .toList();

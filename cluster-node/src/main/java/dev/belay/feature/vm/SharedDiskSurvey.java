@@ -6,7 +6,6 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.SharedDiskAssessment;
-import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
@@ -20,7 +19,6 @@ import dev.belay.server.ServerQueryHandler.InspectSharedDisks;
 import dev.belay.server.ServerQueryHandler.SharedDisksInspected;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -50,10 +48,7 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                 .toList();
     }
 
-    /**
-     * Throws if a disk that the VM does not have yet is in use or unsafe. A VM that is already on
-     * unsafe storage may get another such disk, as a revert requires.
-     */
+    /** Throws if a disk that the VM does not have yet is in use or unsafe. */
     void requireSafeNewDisks(VmSpec spec) {
         var existing =
                 reader.vms().stream()
@@ -62,30 +57,22 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                         .findFirst();
         var knownPaths =
                 existing.stream()
-                        .flatMap(vm -> writableSharedDisks(vm.spec()).stream())
+                        .flatMap(vm -> vm.spec().writableSharedDisks().stream())
                         .map(DiskSpec::path)
                         .toList();
         var newDisks =
-                writableSharedDisks(spec).stream()
+                spec.writableSharedDisks().stream()
                         .filter(disk -> !knownPaths.contains(disk.path()))
                         .toList();
         if (newDisks.isEmpty() || reader.clusterVersion() < SharedDiskProbe.MIN_CLUSTER_VERSION) {
             return;
         }
-        var assessment = HandlerGroup.await(assess(spec, newDisks, true));
-        Optional<String> refusal =
-                Optional.of(
-                                "No server could check it in time. Make sure that the storage responds.")
-                        .filter(_ ->
-                                assessment.reports().isEmpty()
-                                        && serversFor(spec).stream()
-                                                .anyMatch(servers.reachableServers()::contains))
-                        .or(assessment::conflict)
-                        .or(() ->
-                                assessment
-                                        .hazard()
-                                        .filter(_ ->
-                                                existing.flatMap(LateWrites::hazard).isEmpty()));
+        var refusal =
+                HandlerGroup.await(assess(spec, newDisks, true))
+                        .refusal(
+                                existing,
+                                serversFor(spec).stream()
+                                        .anyMatch(servers.reachableServers()::contains));
         if (refusal.isPresent()) {
             throw new ProblemException(
                     Problem.Code.NO_ELIGIBLE_SERVER,
@@ -96,7 +83,7 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
     }
 
     CompletionStage<SharedDiskAssessment> assess(VmSpec spec) {
-        return assess(spec, writableSharedDisks(spec), false);
+        return assess(spec, spec.writableSharedDisks(), false);
     }
 
     /** Repeats a failed lock test, because a node that crashes during one drops its lock early. */
@@ -139,15 +126,11 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                         .map(VmState.Present::spec)
                         .filter(other -> !other.name().equals(spec.name()));
         return Stream.concat(Stream.of(spec), otherSpecs)
-                .flatMap(each -> writableSharedDisks(each).stream())
+                .flatMap(each -> each.writableSharedDisks().stream())
                 .filter(disk ->
                         disk.isOn(DiskLocation.BlockDevice.class)
                                 || disk.isOn(DiskLocation.Lun.class))
                 .flatMap(disk -> disk.path().stream())
                 .toList();
-    }
-
-    private static List<DiskSpec> writableSharedDisks(VmSpec spec) {
-        return spec.disks().stream().filter(DiskSpec::isWritableShared).toList();
     }
 }

@@ -3,7 +3,6 @@ package dev.belay.qemu.backup;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
-import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.ImageDependencies;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.storage.DiskStorage;
@@ -30,14 +29,14 @@ public final class OfflineSharedSource implements BackupSource {
 
     public OfflineSharedSource(QemuSettings settings, VmSpec spec, BackupSource mirroredDisks) {
         this.settings = settings;
-        this.disks = spec.disks().stream().filter(DiskSpec::isWritableShared).toList();
+        this.disks = spec.writableSharedDisks();
         this.mirroredDisks = mirroredDisks;
     }
 
     @Override
     public List<SourceDisk> open(Consumer<String> onUnavailable) throws IOException {
-        var deadline = TimeMark.after(RELEASE_TIME);
-        disks.forEach(disk -> awaitRelease(disk, deadline));
+        // A VM that has just stopped releases its disks in the background.
+        Await.until(RELEASE_TIME, POLL_MILLIS, this::areDisksReleased);
         initialStamps = readStamps();
         var sources = new ArrayList<>(mirroredDisks.open(onUnavailable));
         for (var disk : disks) {
@@ -61,14 +60,9 @@ public final class OfflineSharedSource implements BackupSource {
         return sources;
     }
 
-    /** A VM that has just stopped releases its disks in the background. */
-    private void awaitRelease(DiskSpec disk, TimeMark deadline) {
-        var storage = DiskStorage.of(settings, disk);
-        while (storage.findWriter().isPresent() && !deadline.hasPassed()) {
-            if (!Await.sleepMillis(POLL_MILLIS)) {
-                return;
-            }
-        }
+    private boolean areDisksReleased() {
+        return disks.stream()
+                .allMatch(disk -> DiskStorage.of(settings, disk).findWriter().isEmpty());
     }
 
     private List<String> readStamps() throws IOException {

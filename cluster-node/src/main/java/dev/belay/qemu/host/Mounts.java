@@ -78,6 +78,14 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
                         !mounted.contains(mountPoint) && !mounted.contains(realPath(mountPoint)));
     }
 
+    /** Returns the result of {@link #findMissingMount} as a message with a remedy. */
+    public Optional<String> describeMissingMount(Path file) {
+        return findMissingMount(file)
+                .map(
+                        "%1$s is not mounted, although /etc/fstab lists it. Run: mount %1$s"
+                                ::formatted);
+    }
+
     /** Returns whether the directory is on a file system of its own, according to /etc/fstab. */
     public boolean expectsMountFor(Path directory) {
         return expected.stream()

@@ -40,11 +40,7 @@ record FileStorage(QemuSettings settings, Path file) implements DiskStorage {
     /** A file below an empty mount point is not the one that other servers see. */
     @Override
     public Optional<String> findMissingMount() {
-        return Mounts.read()
-                .findMissingMount(file)
-                .map(
-                        "%1$s is listed in /etc/fstab, but is not mounted. Run: mount %1$s"
-                                ::formatted);
+        return Mounts.read().describeMissingMount(file);
     }
 
     @Override

@@ -37,10 +37,12 @@ record LunStorage(DiskLocation.Lun lun) implements DiskStorage {
     @Override
     public Optional<String> findOtherUser() throws IOException {
         var device = device();
-        var foreignKey = new ReservationTool(device).read().findActiveKey();
-        return foreignKey.isPresent()
-                ? foreignKey.map(LunStorage::describeForeignKey)
-                : DeviceStorage.findUseByHost(device.path());
+        return DeviceStorage.findUseByHost(device.path())
+                .or(() ->
+                        new ReservationTool(device)
+                                .read()
+                                .findActiveKey()
+                                .map(LunStorage::describeForeignKey));
     }
 
     private static String describeForeignKey(long key) {

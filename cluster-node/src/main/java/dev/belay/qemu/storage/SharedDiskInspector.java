@@ -15,7 +15,9 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -77,12 +79,20 @@ public final class SharedDiskInspector {
         private final List<String> hazards = new ArrayList<>();
         private final List<String> lockedPaths = new ArrayList<>();
         private final List<OpenFile> openFiles = new ArrayList<>();
+        private final Map<String, List<String>> namesByDevice = new HashMap<>();
         private final TimeMark releaseDeadline = TimeMark.after(RELEASE_TIME);
         private Duration lockLease = Duration.ZERO;
         private boolean isComplete = true;
 
         Inspection(SharedDiskProbe probe) {
             this.probe = probe;
+            for (var path : probe.devicesInUse()) {
+                identityOf(DiskStorage.at(settings, path))
+                        .ifPresent(identity ->
+                                namesByDevice
+                                        .computeIfAbsent(identity, _ -> new ArrayList<>())
+                                        .add(path));
+            }
         }
 
         /** Skips a disk that this server cannot reach, which its eligibility check reports. */
@@ -90,11 +100,9 @@ public final class SharedDiskInspector {
             try {
                 var storage = DiskStorage.of(settings, disk);
                 if (probe.areDisksNew()) {
-                    findAlias(storage)
-                            .or(() -> awaitNoOtherUser(storage))
+                    findConflict(disk, storage)
                             .map(reason ->
-                                    "Disk '%s' (%s) is in use. %s"
-                                            .formatted(disk.name(), storage, reason))
+                                    "Disk '%s' (%s) %s".formatted(disk.name(), storage, reason))
                             .ifPresent(conflicts::add);
                 }
                 if (storage instanceof FileStorage file) {
@@ -106,11 +114,23 @@ public final class SharedDiskInspector {
             }
         }
 
+        /** A server that can run the VM must rule out every other user. */
+        private Optional<String> findConflict(DiskSpec disk, DiskStorage storage) {
+            try {
+                return findAlias(storage)
+                        .or(() -> awaitNoOtherUser(storage))
+                        .map("is in use. "::concat);
+            } catch (UncheckedIOException | HypervisorException e) {
+                storage.check(disk);
+                var cause = e instanceof UncheckedIOException wrapper ? wrapper.getCause() : e;
+                return Optional.of("could not be checked for other users: " + cause.getMessage());
+            }
+        }
+
         private Optional<String> findAlias(DiskStorage storage) {
-            var identity = identityOf(storage);
-            return probe.devicesInUse().stream()
-                    .filter(path -> identity.isPresent() && !path.equals(storage.toString()))
-                    .filter(path -> identity.equals(identityOf(DiskStorage.at(settings, path))))
+            return identityOf(storage).stream()
+                    .flatMap(identity -> namesByDevice.getOrDefault(identity, List.of()).stream())
+                    .filter(path -> !path.equals(storage.toString()))
                     .findFirst()
                     .map(
                             "It is the same device as %s, which is already a VM's disk. Use another device."
@@ -119,17 +139,12 @@ public final class SharedDiskInspector {
 
         /** A VM that has just been deleted may still be releasing the disk. */
         private Optional<String> awaitNoOtherUser(DiskStorage storage) {
-            try {
-                var user = storage.findOtherUser();
-                while (user.isPresent()
-                        && !releaseDeadline.hasPassed()
-                        && Await.sleepMillis(POLL_MILLIS)) {
-                    user = storage.findOtherUser();
-                }
-                return user;
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
+            return Await.until(
+                            releaseDeadline.remaining(),
+                            POLL_MILLIS,
+                            () -> findOtherUser(storage).isEmpty())
+                    ? Optional.empty()
+                    : findOtherUser(storage);
         }
 
         private void addFile(DiskSpec disk, FileStorage storage) throws IOException {
@@ -163,6 +178,14 @@ public final class SharedDiskInspector {
             for (var file : openFiles) {
                 file.close();
             }
+        }
+    }
+
+    private static Optional<String> findOtherUser(DiskStorage storage) {
+        try {
+            return storage.findOtherUser();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 

@@ -64,7 +64,7 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
     /** Call this after the disks are open, and before the guest runs. This method blocks. */
     public void recordWriter() {
         forEachAtOnce(
-                disks(),
+                spec.writableSharedDisks(),
                 disk -> {
                     try {
                         DiskStorage.of(settings, disk).recordWriter(Writer.of(replica));
@@ -90,7 +90,7 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
      * the background and may fail, because the VM's next start does not depend on it.
      */
     public void release() {
-        for (var disk : disks()) {
+        for (var disk : spec.writableSharedDisks()) {
             if (disk.isOnCephOrLun()) {
                 Threads.daemon("release-" + replica.vm()).start(() -> release(disk));
             }
@@ -103,10 +103,6 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
         } catch (HypervisorException e) {
             log.info("{} could not release disk {}: {}", replica, disk.name(), e.getMessage());
         }
-    }
-
-    private List<DiskSpec> disks() {
-        return spec.disks().stream().filter(DiskSpec::isWritableShared).toList();
     }
 
     private static HypervisorException namingDisk(DiskSpec disk, HypervisorException cause) {

@@ -23,9 +23,22 @@ public record SharedDiskAssessment(Map<ServerName, SharedDiskReport> reports) {
         reports = Map.copyOf(reports);
     }
 
-    /** Returns why the disks must not be given to a VM. */
-    public Optional<String> conflict() {
-        return firstMessage(SharedDiskReport::conflicts);
+    /**
+     * Returns why the disks must not be given to a VM. A VM that is already on unsafe storage may
+     * get another such disk, as a revert requires.
+     *
+     * @param existing the VM, unless it is new
+     * @param isAnyServerUp whether one of the VM's servers could have reported
+     */
+    public Optional<String> refusal(Optional<Vm> existing, boolean isAnyServerUp) {
+        boolean isUnchecked =
+                isAnyServerUp && reports.values().stream().noneMatch(SharedDiskReport::isComplete);
+        return firstMessage(SharedDiskReport::conflicts)
+                .or(() -> hazard().filter(_ -> existing.flatMap(LateWrites::hazard).isEmpty()))
+                .or(() ->
+                        Optional.of(
+                                        "No server could check it. Make sure that the storage responds.")
+                                .filter(_ -> isUnchecked));
     }
 
     /** Returns why the storage would accept the late writes of a failed server. */

@@ -5,15 +5,14 @@ import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
 import static dev.belay.decision.Samples.EPOCH_7;
-import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.afterOnBeta;
+import static dev.belay.decision.Samples.alphaFenced;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.Decision;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.Samples;
 import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.SharedDiskStatus;
-import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.CompleteDiskCopies;
@@ -21,7 +20,6 @@ import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.SharedDiskAssessment;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
@@ -46,7 +44,7 @@ class LateWritesTest {
     private static final VmState.Running ON_DEVICE = runningOn("/dev/vg/web");
     private static final VmState.Running UNSAFE =
             (VmState.Running)
-                    after(ON_FILE, new VmInput.ReportSharedDisks(ALPHA_REPLICA, NO_LOCKS));
+                    afterOnBeta(ON_FILE, new VmInput.ReportSharedDisks(ALPHA_REPLICA, NO_LOCKS));
 
     private static VmState.Running runningOn(String path) {
         var disk = new DiskSpec("root", DiskKind.SHARED, Optional.of(path), "raw", 0);
@@ -54,23 +52,11 @@ class LateWritesTest {
         return new VmState.Running(vm.withGrantedEpoch(EPOCH_7), ALPHA_REPLICA);
     }
 
-    private static VmState after(VmState state, VmInput input) {
-        return VmStateMachine.decide(state, Samples.ONLY_BETA_UP, input)
-                        instanceof Decision.Accepted<VmEvent, VmAction>(var events, _)
-                ? Samples.applyEvents(state, events)
-                : state;
-    }
-
-    private static VmInput proof(FencingProof.Kind kind) {
-        return new VmInput.FenceProved(
-                ALPHA, INCARNATION_2, new FencingProof(kind, "", Samples.NOW));
-    }
-
     @ParameterizedTest
     @ValueSource(
             strings = {"/srv/web.raw", "/dev/shm/web.raw", "rbd:vms/web", "lun:3600a0b8000000001"})
     void leaseExpirySufficesIfStorageExcludesWriters(String path) {
-        assertThat(after(runningOn(path), proof(FencingProof.Kind.LEASE)))
+        assertThat(afterOnBeta(runningOn(path), alphaFenced(FencingProof.Kind.LEASE)))
                 .isInstanceOf(VmState.Placing.class);
         assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(runningOn(path)))).isFalse();
     }
@@ -81,16 +67,16 @@ class LateWritesTest {
         for (var running : List.of(ON_DEVICE, UNSAFE)) {
             var waiting =
                     (VmState.Present)
-                            after(
-                                    after(running, proof(FencingProof.Kind.LEASE)),
-                                    proof(FencingProof.Kind.LEASE));
+                            afterOnBeta(
+                                    afterOnBeta(running, alphaFenced(FencingProof.Kind.LEASE)),
+                                    alphaFenced(FencingProof.Kind.LEASE));
 
             assertThat(waiting).isInstanceOf(VmState.FailingOver.class);
             assertThat(VmExplanation.of(waiting, Samples.ONLY_BETA_UP.view()))
                     .contains("confirm-off alpha");
             assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(waiting))).isTrue();
             assertThat(FutileFencing.needsPowerOff(BETA, List.of(waiting))).isFalse();
-            assertThat(after(waiting, proof(kind))).isInstanceOf(VmState.Placing.class);
+            assertThat(afterOnBeta(waiting, alphaFenced(kind))).isInstanceOf(VmState.Placing.class);
         }
     }
 
@@ -109,15 +95,15 @@ class LateWritesTest {
     @Test
     void onlyReplicaInServiceClearsHazard() {
         var allClear = new VmInput.ReportSharedDisks(ALPHA_REPLICA, SharedDiskStatus.SAFE);
-        var waiting = after(UNSAFE, proof(FencingProof.Kind.LEASE));
+        var waiting = afterOnBeta(UNSAFE, alphaFenced(FencingProof.Kind.LEASE));
 
-        assertThat(after(waiting, allClear)).isEqualTo(waiting);
+        assertThat(afterOnBeta(waiting, allClear)).isEqualTo(waiting);
         assertThat(
-                        after(
+                        afterOnBeta(
                                 UNSAFE,
                                 new VmInput.ReportSharedDisks(BETA_REPLICA, SharedDiskStatus.SAFE)))
                 .isEqualTo(UNSAFE);
-        assertThat(after(UNSAFE, allClear)).isEqualTo(ON_FILE);
+        assertThat(afterOnBeta(UNSAFE, allClear)).isEqualTo(ON_FILE);
     }
 
     private static SharedDiskReport report(int leaseSeconds, String... lockedPaths) {
@@ -138,6 +124,40 @@ class LateWritesTest {
         assertThat(unshared.hazard().orElseThrow()).contains("alpha and beta locked /a");
         assertThat(unshared.statusOf(ON_FILE.vm(), List.of(ALPHA, BETA), false).unsafeServers())
                 .containsExactly(ALPHA, BETA);
+    }
+
+    @Test
+    void newDiskIsRefusedUnlessServerHasCheckedIt() {
+        var incomplete =
+                new SharedDiskReport(List.of(), List.of(), List.of(), Duration.ZERO, false);
+
+        for (var reports :
+                List.of(Map.<ServerName, SharedDiskReport>of(), Map.of(ALPHA, incomplete))) {
+            var assessment = new SharedDiskAssessment(reports);
+            assertThat(assessment.refusal(Optional.empty(), true).orElseThrow())
+                    .contains("No server could check it");
+            assertThat(assessment.refusal(Optional.empty(), false)).isEmpty();
+        }
+        assertThat(
+                        new SharedDiskAssessment(Map.of(ALPHA, incomplete, BETA, report(0)))
+                                .refusal(Optional.empty(), true))
+                .isEmpty();
+    }
+
+    @Test
+    void vmOnUnsafeStorageMayGetUnsafeDiskButNotOneInUse() {
+        var unsafe =
+                new SharedDiskAssessment(Map.of(ALPHA, report(0, "/a"), BETA, report(0, "/a")));
+        var inUse =
+                new SharedDiskReport(
+                        List.of("It is in use."), List.of(), List.of(), Duration.ZERO, true);
+
+        assertThat(unsafe.refusal(Optional.of(ON_FILE.vm()), true)).isPresent();
+        assertThat(unsafe.refusal(Optional.of(UNSAFE.vm()), true)).isEmpty();
+        assertThat(
+                        new SharedDiskAssessment(Map.of(ALPHA, report(0), BETA, inUse))
+                                .refusal(Optional.of(UNSAFE.vm()), true))
+                .contains("On beta: It is in use.");
     }
 
     @Test

@@ -10,9 +10,10 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
 import static dev.belay.decision.Samples.WEB;
+import static dev.belay.decision.Samples.afterOnBeta;
+import static dev.belay.decision.Samples.alphaFenced;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.Decision;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.Samples;
 import dev.belay.decision.SyncStage;
@@ -24,7 +25,6 @@ import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Running;
@@ -48,22 +48,10 @@ class OnlyCopyTest {
     private static final Running MIRRORED =
             new Running(VM.withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
 
-    private static VmState after(VmState state, VmInput input) {
-        return VmStateMachine.decide(state, Samples.ONLY_BETA_UP, input)
-                        instanceof Decision.Accepted<VmEvent, VmAction>(var events, _)
-                ? Samples.applyEvents(state, events)
-                : state;
-    }
-
-    private static VmInput proof(FencingProof.Kind kind) {
-        return new VmInput.FenceProved(
-                ALPHA, INCARNATION_2, new FencingProof(kind, "", Samples.NOW));
-    }
-
     @ParameterizedTest
     @EnumSource(names = "LEASE", mode = EnumSource.Mode.EXCLUDE)
     void requestsWaitForMoreThanLeaseExpiry(FencingProof.Kind kind) {
-        var leaseExpiry = proof(FencingProof.Kind.LEASE);
+        var leaseExpiry = alphaFenced(FencingProof.Kind.LEASE);
         for (var request :
                 List.of(
                         new VmInput.Start(),
@@ -72,12 +60,12 @@ class OnlyCopyTest {
                         new VmInput.Revert(MIRROR_SPEC, MIRROR_SPEC),
                         new VmInput.ChangeSpec(
                                 MIRROR_SPEC.withDisks(List.of()), Optional.empty()))) {
-            for (var initial : List.of(RUNNING, after(RUNNING, leaseExpiry))) {
-                var state = after(after(initial, request), leaseExpiry);
+            for (var initial : List.of(RUNNING, afterOnBeta(RUNNING, leaseExpiry))) {
+                var state = afterOnBeta(afterOnBeta(initial, request), leaseExpiry);
                 assertThat(state).as("%s", request).isInstanceOf(FailingOver.class);
                 assertThat(VmExplanation.of(state, Samples.ONLY_BETA_UP.view()))
                         .contains("may still be running", "confirm-off alpha");
-                assertThat(ReplicaIds.current(after(state, proof(kind)))).isEmpty();
+                assertThat(ReplicaIds.current(afterOnBeta(state, alphaFenced(kind)))).isEmpty();
             }
         }
     }
@@ -135,10 +123,11 @@ class OnlyCopyTest {
 
     @Test
     void powersOffOnceAllGuestsThereAreToBeKilled() {
-        var stopping = (VmState.Present) after(RUNNING, new VmInput.Stop(true));
+        var stopping = (VmState.Present) afterOnBeta(RUNNING, new VmInput.Stop(true));
         assertThat(isFencingFutile(RUNNING, stopping)).isTrue();
         assertThat(isFencingFutile(stopping, stopping)).isFalse();
-        assertThat(isFencingFutile(after(RUNNING, new VmInput.Stop(false)), stopping)).isTrue();
+        assertThat(isFencingFutile(afterOnBeta(RUNNING, new VmInput.Stop(false)), stopping))
+                .isTrue();
         assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(stopping))).isTrue();
         assertThat(FutileFencing.needsPowerOff(ALPHA, List.of(stopping, RUNNING))).isFalse();
     }
