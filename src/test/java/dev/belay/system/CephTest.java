@@ -176,14 +176,15 @@ class CephTest {
     }
 
     private static Process openAsStranger(String image) throws IOException {
-        var client = ceph.spawnIn(StorageServers.NAMESPACE, "exec qemu-io -f raw rbd:" + image);
+        var client =
+                ceph.spawnIn(StorageServers.NAMESPACE, "exec qemu-io -f raw -t none rbd:" + image);
         await().atMost(TIMEOUT)
                 .until(() -> ceph.run("rbd status " + image).contains("watcher=10.96.0.1:"));
         return client;
     }
 
     @Test
-    void stoppedVmWaitsForUnknownClientAndSaysWhy() throws IOException {
+    void unknownClientDelaysStartOnlyWhileItHoldsLock() throws IOException {
         ceph.run("rbd create -s 8M vms/idle");
         lab.createVm("idle", _ -> SharedDiskVm.withoutGuest("idle", List.of("rbd:vms/idle")));
         cluster.awaitField("idle", "protection", "^PROTECTED");
@@ -202,11 +203,16 @@ class CephTest {
                                 "-c",
                                 lab.configFile("alpha").toString()));
         assertThat(doctor.output()).containsPattern("good +shared storage +rbd:vms/idle");
-        cluster.belay("vm stop idle --kill --wait");
-        await().atMost(Duration.ofSeconds(25))
-                .until(() -> ceph.run("rbd status vms/idle").contains("Watchers: none"));
 
         var stranger = openAsStranger("vms/idle");
+        cluster.belay("vm move idle --wait " + cluster.otherServer(cluster.serverOf("idle")));
+        cluster.belay("vm stop idle --kill --wait");
+        await().atMost(Duration.ofSeconds(25))
+                .until(() -> ceph.run("rbd status vms/idle | grep -c watcher="), "1"::equals);
+
+        stranger.outputWriter().append("write 0 4k\n").flush();
+        await().atMost(TIMEOUT)
+                .until(() -> ceph.run("rbd lock ls vms/idle").contains("10.96.0.1:"));
         lab.post("/api/v1/vms/idle/start");
         cluster.awaitField("idle", "explanation", "The Ceph client 10.96.0.1:.* has it open");
         stranger.getOutputStream().close();

@@ -156,7 +156,7 @@ class NfsAndLunTest {
         belay("vm", "stop", "saved", "--kill", "--wait", "--timeout", "600");
 
         assertThat(cluster.belay("vm", "revert", "saved", "first", "--yes").output())
-                .contains("--storage disk1=lun:WWID");
+                .contains("disk1=lun:WWID");
         assertThat(refusedRevertTo(lun(9))).containsPattern("holds data|itself uses it");
         assertThat(refusedRevertTo(lun(2))).contains("is or was a VM's disk");
         belay("vm", "revert", "saved", "first", "--yes", "--storage", "disk1=" + lun(3));

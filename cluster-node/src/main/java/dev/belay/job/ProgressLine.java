@@ -54,6 +54,10 @@ public record ProgressLine(
                 JSON.createObjectNode());
     }
 
+    public static ProgressLine waiting(String activity) {
+        return running(0, Optional.empty(), Optional.of(activity));
+    }
+
     public static ProgressLine ofWarning(String text) {
         return running(0, Optional.empty(), NONE).withWarning(Optional.of(text));
     }

@@ -336,6 +336,7 @@ final class ReplicaStartSequence {
 
     private void startMigrationTarget(ReplicaId primary, DiskHistory history) throws IOException {
         var spec = replica.spec();
+        sharedDisks().requireUsable();
         prepareForIncomingGuest(
                 (vmSpec, epoch) ->
                         baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),

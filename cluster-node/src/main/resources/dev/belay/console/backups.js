@@ -6,6 +6,7 @@ import { button, given } from './orders.js';
 import { currentTasks } from './tasks.js';
 import { item, items, mayOrder, operatesAllVms } from './ui.js';
 import { bytes, time } from './words.js';
+/** @import { Input } from './orders.js' */
 /** @import { Session, Task, Vm } from './types.js' */
 
 /**
@@ -63,7 +64,14 @@ const backUp = ({ name }, plan) => {
 export const removeSchedule = (/** @type {string} */ name) =>
   button('Remove schedule', { title: `Stop backing up ${name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `vms/${name}/backup/plan` });
 
-const isFromBackup = (/** @type {Vm} */ { disks }) => disks.some(({ name, path }) => path?.endsWith(`/${name}.qcow2`));
+/** A revert names a shared disk after the time. A LUN's name does not tell. */
+const isFromBackup = (/** @type {Vm} */ { disks }) =>
+  disks.some(({ name, kind, path }) => kind === 'SHARED' ? /^lun:|-\d{8}-\d{6}(\.raw)?$/.test(path ?? '') : path?.endsWith(`/${name}.qcow2`));
+
+const hasSharedDisk = (/** @type {Vm} */ { disks }) => disks.some(({ kind }) => kind === 'SHARED');
+
+/** @type {(vm: Vm) => Input[]} */
+const storageInputs = (vm) => hasSharedDisk(vm) ? [{ label: 'Storage for the new disks (required for LUNs)', name: 'storage', placeholder: 'such as mirrored, rbd:POOL or root=lun:WWID' }] : [];
 
 const undo = (/** @type {Vm} */ { name }) => button('Undo revert', {
   title: `Undo the last revert of ${name}?`, method: 'DELETE', path: `vms/${name}/revert`,
@@ -105,10 +113,10 @@ export const deleteButton = ({ name, adopted }, me, plans) => {
 };
 
 /** @type {(vm: Vm, from?: Backup) => unknown} */
-const clone = ({ name, adopted }, from) => button('Clone', {
-  title: `Clone ${from?.name ?? name}`, path: `vms/${name}/clone${from ? `?from=${reference(from)}` : ''}`,
-  text: `The new VM is stopped and has new MAC addresses. A static IP address in the guest stays the same.${adopted ? " It has Belay's virtual hardware and is not in libvirt." : ''}`,
-  inputs: [{ label: 'Name of the new VM', name: 'as', isRequired: true }],
+const clone = (vm, from) => button('Clone', {
+  title: `Clone ${from?.name ?? vm.name}`, path: `vms/${vm.name}/clone${from ? `?from=${reference(from)}` : ''}`,
+  text: `The new VM is stopped and has new MAC addresses. A static IP address in the guest stays the same.${vm.adopted ? " It has Belay's virtual hardware and is not in libvirt." : ''}`,
+  inputs: [{ label: 'Name of the new VM', name: 'as', isRequired: true }, ...storageInputs(vm)],
 });
 
 /** @type {(vm: Vm, me: Session, backup: Backup) => unknown} */
@@ -117,7 +125,8 @@ const row = (vm, me, backup) => {
   const detached = backup.detaches.length ? ` These disks were added since, and are detached: ${backup.detaches.join(', ')}.` : '';
   return backupItem(vm.name, me, backup, html`${mayOrder(me) ? button(verb, {
     title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${reference(backup)}`,
-    text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}.${detached} You can undo this until you remove the replaced disks under Storage.`,
+    text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}.${detached} You can undo this until you remove the replaced disks ${hasSharedDisk(vm) ? 'from their storage' : 'under Storage'}.`,
+    inputs: operatesAllVms(me) ? storageInputs(vm) : [],
   }) : nothing}
     ${operatesAllVms(me) ? clone(vm, backup) : nothing}`);
 };

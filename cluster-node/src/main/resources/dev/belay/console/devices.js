@@ -25,7 +25,7 @@ export const devices = (vm, me) => {
   return html`<section id="devices"><h2>Devices</h2>
     ${items([
     ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}`,
-      [disk.kind.toLowerCase(), disk.sizeMiB && gib(disk.sizeMiB), disk.bus.toLowerCase()].filter(Boolean).join(', '),
+      [disk.kind.toLowerCase(), disk.kind === 'SHARED' && disk.path, disk.sizeMiB && gib(disk.sizeMiB), disk.bus.toLowerCase()].filter(Boolean).join(', '),
       html`${mayOrder(me) && (disk.kind === 'MIRRORED' || (canChange && disk.kind === 'EPHEMERAL')) ? resize(vm, disk) : nothing} ${canChange ? removeDisk(vm, disk) : nothing}`)),
     ...vm.cdroms.map((drive) => item(`CD drive ${drive.name}`, drive.image ?? 'empty', html`${mayOrder(me) ? changeIso(vm, drive) : nothing} ${canChange && drive.image && !vm.kernel ? bootOnce(vm, drive) : nothing}`)),
     ...vm.nics.map((nic) => item(`NIC on ${nic.bridge}`,

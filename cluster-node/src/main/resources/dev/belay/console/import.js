@@ -21,6 +21,7 @@ export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
       <label class="field">Name <input name="name" placeholder="from the export" autocapitalize="off"></label>
       <label class="field">Operating system <select name="system"><option value="">From the export</option><option value="linux">Linux</option><option value="windows">Windows</option></select></label>
       <label class="field">Network bridge <select name="bridge"><option value="">Same name as in the export</option>${bridgeNames().map((name) => html`<option>${name}</option>`)}</select></label>
+      <label class="field">Storage <input name="storage" placeholder="mirrored, or a shared directory, rbd:POOL or lun:WWID" autocapitalize="off"></label>
       <details><summary>Map single networks and disks</summary>
         <label class="field">Networks (--network), one per line <textarea name="networks" rows="2" placeholder="VM Network=br0:20"></textarea></label>
         <label class="field">Disks (--disk), one per line <textarea name="disks" rows="2" placeholder="scsi0=/mnt/export/disk.raw"></textarea></label>
@@ -39,7 +40,7 @@ async function submit(/** @type {SubmitEvent} */ event) {
   const form = new FormData(/** @type {HTMLFormElement} */ (event.target), event.submitter);
   const text = (/** @type {string} */ name) => String(form.get(name)).trim();
   const lines = (/** @type {string} */ name) => text(name).split('\n').map((line) => line.trim()).filter(Boolean);
-  const body = { ...given({ path: text('path'), name: text('name'), system: text('system') }), networks: [...lines('networks'), ...lines('bridge')], disks: lines('disks') };
+  const body = { ...given({ path: text('path'), name: text('name'), system: text('system'), storage: text('storage') }), networks: [...lines('networks'), ...lines('bridge')], disks: lines('disks') };
   state = { isSent: true };
   redraw();
   const preview = await send('POST', 'imports?dryRun=true', body);

@@ -23,6 +23,17 @@ public final class CompleteDiskCopies {
         return state.spec().hasWritableSharedDisk() ? withSharedDisks(state, view) : of(state);
     }
 
+    /**
+     * Returns whether a scheduled backup should start now. Waiting would not help a stopped VM
+     * whose shared disks no server can read, so that backup starts and fails visibly.
+     */
+    public static boolean isWorthTrying(VmState.Present state, ClusterView view) {
+        return (state instanceof VmState.Stopped
+                        && state.spec().hasWritableSharedDisk()
+                        && state.vm().diskHistory().hasVmRun())
+                || !of(state, view).isEmpty();
+    }
+
     /** While the VM runs, only its own server has the shared disks open. */
     private static List<BackupJob.Disks> withSharedDisks(VmState.Present state, ClusterView view) {
         if (state instanceof VmState.Stopped && !state.spec().isMirrored()) {

@@ -78,7 +78,7 @@ final class BackupScheduler {
         return reader.vms().stream()
                 .filter(vm ->
                         vm.name().equals(name)
-                                && !CompleteDiskCopies.of(vm, reader.view()).isEmpty())
+                                && CompleteDiskCopies.isWorthTrying(vm, reader.view()))
                 .findFirst();
     }
 

@@ -104,13 +104,9 @@ final class JobRunner {
         return node.reader().state(Singletons.BACKUP_JOBS).findTarget(results.job().target());
     }
 
-    /**
-     * A VM that is busy with a migration or another backup just waits, without an alert. Waiting
-     * would not help a stopped VM whose disks no server can read, so that backup runs and fails.
-     */
+    /** A VM that is busy with a migration or another backup just waits, without an alert. */
     private boolean isReadyForBackup(VmState.Present vm) {
-        return (vm instanceof VmState.Stopped
-                        || !CompleteDiskCopies.of(vm, node.reader().view()).isEmpty())
+        return CompleteDiskCopies.isWorthTrying(vm, node.reader().view())
                 && vm.vm().jobs().isEmpty()
                 && DiskJobConflicts.jobRejectionReason(vm, node.reader().view()).isEmpty();
     }

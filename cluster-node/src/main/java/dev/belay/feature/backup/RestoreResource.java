@@ -77,8 +77,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
             VmRestorer.requireUnchangedPathsIfAdopted(requireSameVm(owner).spec(), sharedDisks);
             // The servers check the space for any disks that stay mirrored.
             long mirroredBytes = sharedDisks.isNeeded() ? 0 : restoredBytes;
-            return sharedDisks.run(
+            return sharedDisks.runBetweenDiskJobs(
                     server,
+                    vm,
                     () ->
                             successResult(
                                     vm,
@@ -120,9 +121,13 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                 QueryParameters.parseAndValidate(request, "as", "from", StorageChoice.PARAMETER);
         var vm = VmResource.parseName(name);
         var cloneName = requireUnusedName(SnapshotResource.requiredParameter(query, "as"), request);
-        var action = vmCreationAction(vm, cloneName, storageChoice(query, request), request);
+        var storage = storageChoice(query, request);
+        var action = vmCreationAction(vm, cloneName, storage, request);
         var backupName = query.text("from");
         var owner = snapshotResource.findOwner(vm, query);
+        if (backupName.isEmpty()) {
+            storage.requireTargetsFor(VmResource.requireVm(api, vm).spec());
+        }
         return respondWithTask(
                 request,
                 "Clone %s as %s".formatted(vm, cloneName),

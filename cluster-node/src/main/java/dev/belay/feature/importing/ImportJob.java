@@ -85,7 +85,7 @@ final class ImportJob {
             }
             var plan = pendingPlan.join();
             monitor.checkNotAborted();
-            plan.vms().forEach(vm -> sharedDisks.checkTargets(vm.spec()));
+            plan.vms().forEach(vm -> sharedDisks.checkTargets(vm.spec(), plan));
             Files.createDirectories(stagingDirectory);
             Files.setPosixFilePermissions(
                     stagingDirectory, PosixFilePermissions.fromString("rwx------"));

@@ -1,6 +1,7 @@
 package dev.belay.feature.importing;
 
 import dev.belay.feature.vm.StorageChoice;
+import dev.belay.importer.disk.ImportPlan;
 import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.spec.DiskKind;
@@ -41,8 +42,10 @@ final class SharedDiskImport {
     }
 
     /** Fails before hours are spent on the conversion. */
-    void checkTargets(VmSpec spec) {
-        targets(spec).values().forEach(target -> write(target, Optional.empty()));
+    void checkTargets(VmSpec spec, ImportPlan plan) {
+        targets(spec)
+                .forEach((disk, target) ->
+                        write(target, Optional.empty(), plan.sizeBytes(spec.name(), disk)));
     }
 
     /** Returns the specification with the new disks. */
@@ -63,15 +66,15 @@ final class SharedDiskImport {
                 blank.setLength((long) disk.sizeMiB() << 20);
             }
         }
-        write(target, Optional.of(image.toString()));
+        write(target, Optional.of(image.toString()), 0);
         writtenPaths.add(target);
         Files.delete(image);
         return new DiskSpec(
                 disk.name(), DiskKind.SHARED, Optional.of(target), "raw", 0, false, disk.bus());
     }
 
-    private void write(String target, Optional<String> image) {
-        stagingArea.write(new SharedDiskCopy(target, image, "raw"), job);
+    private void write(String target, Optional<String> image, long plannedBytes) {
+        stagingArea.write(new SharedDiskCopy(target, image, "raw", plannedBytes, false), job);
     }
 
     String describeLeftovers() {

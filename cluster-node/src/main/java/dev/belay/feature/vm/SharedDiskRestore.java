@@ -2,19 +2,25 @@ package dev.belay.feature.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.decision.vm.state.LateWrites;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.HandlerGroup;
+import dev.belay.http.ProblemException;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.TaskRegistry;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.replica.SharedDiskCopy;
 import dev.belay.server.ServerQueryHandler;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -29,6 +35,7 @@ public final class SharedDiskRestore {
     private final ApiContext api;
     private final ObjectNode spec;
     private final Map<String, String> targets;
+    private final boolean acceptsUnsafeMount;
     private final List<String> writtenPaths = new CopyOnWriteArrayList<>();
 
     /**
@@ -41,13 +48,26 @@ public final class SharedDiskRestore {
             ApiContext api, ObjectNode spec, StorageChoice choice, String original) {
         this.api = api;
         this.spec = spec;
-        var originalSpec =
+        var originalVm =
                 api.reader().vms().stream()
                         .filter(vm -> vm.name().value().equals(original))
-                        .map(VmState.Present::spec)
+                        .map(VmState.Present::vm)
                         .findFirst();
-        var names = savedDisks().stream().map(disk -> disk.path("name").asText()).toList();
-        targets = choice.targets(spec.path("name").asText(), names, originalSpec, Instant.now());
+        var name = text(spec, "name");
+        var names = savedDisks().stream().map(disk -> text(disk, "name")).toList();
+        targets = choice.targets(name, names, originalVm.map(Vm::spec), Instant.now());
+        var revertedVm = originalVm.filter(_ -> name.equals(original));
+        acceptsUnsafeMount = revertedVm.flatMap(LateWrites::hazard).isPresent();
+        var level =
+                revertedVm
+                        .map(vm -> vm.spec().level().name())
+                        .orElse(spec.path("level").asText("restart"));
+        if (!targets.isEmpty() && !level.equalsIgnoreCase("restart")) {
+            throw ProblemException.conflict(
+                    "Level %s requires mirrored disks.%s"
+                            .formatted(level.toLowerCase(Locale.ROOT), VmResource.NOTHING_CHANGED),
+                    "Choose mirrored storage, or use level restart.");
+        }
     }
 
     /** UEFI variables and TPM state stay mirrored. */
@@ -90,6 +110,30 @@ public final class SharedDiskRestore {
         return inSequence(steps).map(this::nameLeftovers);
     }
 
+    /**
+     * Like {@link #run}, for a revert. A backup that starts during the copy would make the revert
+     * fail, and the copy would have to be repeated.
+     */
+    public Source<ProgressLine, ?> runBetweenDiskJobs(
+            ServerName server, VmName vm, Supplier<Source<ProgressLine, ?>> next) {
+        if (!isNeeded()) {
+            return next.get();
+        }
+        var wait =
+                Source.tick(
+                                Duration.ZERO,
+                                Duration.ofSeconds(1),
+                                ProgressLine.waiting("the VM's backup to finish"))
+                        .takeWhile(_ -> hasDiskJob(vm))
+                        .concat(Source.single(ProgressLine.succeeded(Map.of())));
+        return run(server, () -> TaskRegistry.chain(wait, _ -> next.get()));
+    }
+
+    private boolean hasDiskJob(VmName name) {
+        return api.reader().vms().stream()
+                .anyMatch(vm -> vm.name().equals(name) && !vm.vm().jobs().isEmpty());
+    }
+
     private static Source<ProgressLine, ?> inSequence(
             List<Supplier<Source<ProgressLine, ?>>> steps) {
         var first = steps.getFirst().get();
@@ -119,7 +163,9 @@ public final class SharedDiskRestore {
                 new SharedDiskCopy(
                         targetOf(disk),
                         image,
-                        text(disk, "format").equals("raw") ? "raw" : "qcow2");
+                        text(disk, "format").equals("raw") ? "raw" : "qcow2",
+                        disk.path("sizeMiB").asLong() << 20,
+                        acceptsUnsafeMount);
         var reply =
                 HandlerGroup.await(
                         api.servers()

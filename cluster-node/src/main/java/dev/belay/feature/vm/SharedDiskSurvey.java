@@ -6,6 +6,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.SharedDiskAssessment;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
@@ -17,8 +18,10 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.SharedDiskProbe;
 import dev.belay.server.ServerQueryHandler.InspectSharedDisks;
 import dev.belay.server.ServerQueryHandler.SharedDisksInspected;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -31,6 +34,9 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
     /** Some lock managers handle only 31 bits. */
     private static final long LOCK_OFFSET_LIMIT = Integer.MAX_VALUE;
 
+    /** No lock test limits this, and a silent server causes a refusal. */
+    private static final Duration DEVICE_TIMEOUT = Duration.ofSeconds(15);
+
     static void requireSupportedByCluster(ClusterReader reader) {
         reader.errorIfVersionBelow(SharedDiskProbe.MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
@@ -42,10 +48,11 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
     }
 
     List<ServerName> serversFor(VmSpec spec) {
-        return reader.view().servers().stream()
-                .map(ClusterView.ServerView::name)
-                .filter(spec.placement()::allows)
-                .toList();
+        return allServers().stream().filter(spec.placement()::allows).toList();
+    }
+
+    private List<ServerName> allServers() {
+        return reader.view().servers().stream().map(ClusterView.ServerView::name).toList();
     }
 
     /** Throws if a disk that the VM does not have yet is in use or unsafe. */
@@ -67,12 +74,10 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
         if (newDisks.isEmpty() || reader.clusterVersion() < SharedDiskProbe.MIN_CLUSTER_VERSION) {
             return;
         }
+        var devices = newDisks.stream().filter(SharedDiskSurvey::isDevice).toList();
+        var others = newDisks.stream().filter(disk -> !isDevice(disk)).toList();
         var refusal =
-                HandlerGroup.await(assess(spec, newDisks, true))
-                        .refusal(
-                                existing,
-                                serversFor(spec).stream()
-                                        .anyMatch(servers.reachableServers()::contains));
+                checkDevices(spec, devices).or(() -> checkFilesAndImages(spec, others, existing));
         if (refusal.isPresent()) {
             throw new ProblemException(
                     Problem.Code.NO_ELIGIBLE_SERVER,
@@ -80,6 +85,30 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                             .formatted(spec.name(), refusal.get(), VmResource.NOTHING_CHANGED),
                     "Fix that and try again, or use a mirrored disk.");
         }
+    }
+
+    /** Any server may have mounted a device, even one that the VM never runs on. */
+    private Optional<String> checkDevices(VmSpec spec, List<DiskSpec> devices) {
+        if (devices.isEmpty()) {
+            return Optional.empty();
+        }
+        var reachable = reachable(allServers());
+        var probe =
+                new SharedDiskProbe(
+                        spec.name(), devices, FIRST_LOCK_OFFSET, true, devicesInUse(spec));
+        return HandlerGroup.await(ask(reachable, probe, DEVICE_TIMEOUT)).deviceRefusal(reachable);
+    }
+
+    private Optional<String> checkFilesAndImages(
+            VmSpec spec, List<DiskSpec> disks, Optional<Vm> existing) {
+        return disks.isEmpty()
+                ? Optional.empty()
+                : HandlerGroup.await(assess(spec, disks, true))
+                        .refusal(existing, !reachable(serversFor(spec)).isEmpty());
+    }
+
+    private List<ServerName> reachable(List<ServerName> names) {
+        return names.stream().filter(servers.reachableServers()::contains).toList();
     }
 
     CompletionStage<SharedDiskAssessment> assess(VmSpec spec) {
@@ -100,17 +129,14 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
             VmSpec spec, List<DiskSpec> disks, boolean areDisksNew) {
         long lockOffset =
                 ThreadLocalRandom.current().nextLong(FIRST_LOCK_OFFSET, LOCK_OFFSET_LIMIT);
-        var probe =
-                new SharedDiskProbe(
-                        spec.name(),
-                        disks,
-                        lockOffset,
-                        areDisksNew,
-                        areDisksNew ? devicesInUse(spec) : List.of());
+        var probe = new SharedDiskProbe(spec.name(), disks, lockOffset, areDisksNew, List.of());
+        return ask(serversFor(spec), probe, SharedDiskProbe.TIMEOUT);
+    }
+
+    private CompletionStage<SharedDiskAssessment> ask(
+            List<ServerName> names, SharedDiskProbe probe, Duration timeout) {
         return servers.<SharedDisksInspected>askEach(
-                        serversFor(spec),
-                        replyTo -> new InspectSharedDisks(probe, replyTo),
-                        SharedDiskProbe.TIMEOUT)
+                        names, replyTo -> new InspectSharedDisks(probe, replyTo), timeout)
                 .thenApply(replies ->
                         new SharedDiskAssessment(
                                 replies.entrySet().stream()
@@ -127,10 +153,12 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                         .filter(other -> !other.name().equals(spec.name()));
         return Stream.concat(Stream.of(spec), otherSpecs)
                 .flatMap(each -> each.writableSharedDisks().stream())
-                .filter(disk ->
-                        disk.isOn(DiskLocation.BlockDevice.class)
-                                || disk.isOn(DiskLocation.Lun.class))
+                .filter(SharedDiskSurvey::isDevice)
                 .flatMap(disk -> disk.path().stream())
                 .toList();
+    }
+
+    private static boolean isDevice(DiskSpec disk) {
+        return disk.isOn(DiskLocation.BlockDevice.class) || disk.isOn(DiskLocation.Lun.class);
     }
 }

@@ -105,6 +105,16 @@ public record StorageChoice(Map<String, String> locations) {
         return targets;
     }
 
+    /** Throws if a copy of the VM would fail, so that no snapshot is taken in vain. */
+    public void requireTargetsFor(VmSpec original) {
+        var disks =
+                original.disks().stream()
+                        .filter(disk -> disk.isBackedUp() && !disk.isFirmwareStorage())
+                        .map(DiskSpec::name)
+                        .toList();
+        var _ = targets(original.name().value(), disks, Optional.of(original), Instant.EPOCH);
+    }
+
     private static Optional<String> locationOf(VmSpec spec, String name) {
         return spec.disks().stream()
                 .filter(disk -> disk.name().equals(name) && disk.isWritableShared())
@@ -120,7 +130,7 @@ public record StorageChoice(Map<String, String> locations) {
         throw ProblemException.conflict(
                 "Disk '%s' is on %s, which Belay does not overwrite.%s"
                         .formatted(disk.name(), path, VmResource.NOTHING_CHANGED),
-                "Name a blank LUN with --storage %1$s=lun:WWID, or use --storage %1$s=mirrored."
+                "Choose other storage (--storage): %1$s=lun:WWID for a blank LUN, or %1$s=mirrored."
                         .formatted(disk.name()));
     }
 

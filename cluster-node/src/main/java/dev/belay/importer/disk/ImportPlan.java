@@ -248,4 +248,13 @@ public final class ImportPlan {
             throws IOException {
         new DiskCopier(settings, export, disks, directory, monitor, progress).run();
     }
+
+    /** Returns a disk's virtual size, or 0 if it is not known yet. */
+    public long sizeBytes(VmName vm, String diskName) {
+        return disks.stream()
+                .filter(disk -> disk.vm().equals(vm) && disk.spec().name().equals(diskName))
+                .mapToLong(Disk::sizeBytes)
+                .findFirst()
+                .orElse(0);
+    }
 }

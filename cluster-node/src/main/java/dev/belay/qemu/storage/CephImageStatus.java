@@ -22,7 +22,7 @@ record CephImageStatus(
     /**
      * The last instance that opened the image.
      *
-     * @param clients usually one; more if other clients had the image open too
+     * @param clients usually one; more if another client opened the image at the same moment
      */
     record RecordedWriter(Writer writer, List<String> clients) {
         static Optional<RecordedWriter> parse(String text) {
@@ -70,15 +70,19 @@ record CephImageStatus(
     }
 
     /**
-     * Returns a live client that keeps the writer from opening the image. One that only watches
-     * does not hold up a failover, because the VM was already running beside it.
+     * Returns a live client that keeps the writer from opening the image. Once the VM has used the
+     * image, only the lock's holder does: no other client can have a write under way.
      */
     Optional<String> findOtherClient(Writer writer) {
-        var own = recordedClientsUpTo(writer);
-        boolean isFailover = own.stream().anyMatch(this::isPresent);
-        return watchers.stream()
-                .filter(client -> !own.contains(client) && (!isFailover || owners.contains(client)))
+        boolean isInUseByVm = !recordedClientsUpTo(writer).isEmpty();
+        return otherWatchers(writer).stream()
+                .filter(client -> !isInUseByVm || owners.contains(client))
                 .findFirst();
+    }
+
+    List<String> otherWatchers(Writer writer) {
+        var own = recordedClientsUpTo(writer);
+        return watchers.stream().filter(client -> !own.contains(client)).toList();
     }
 
     /**
@@ -99,12 +103,19 @@ record CephImageStatus(
         return own.stream().filter(own.size() == 1 ? this::isPresent : owners::contains).toList();
     }
 
-    /** Returns the record for a writer that has just opened the image. */
-    Optional<RecordedWriter> recordFor(Writer writer) {
+    /**
+     * Returns the record for a writer that has just opened the image.
+     *
+     * @param bystanders the other clients that had the image open before
+     */
+    Optional<RecordedWriter> recordFor(Writer writer, List<String> bystanders) {
         var earlier = recorded.map(RecordedWriter::clients).orElse(List.of());
         boolean isSuperseded =
                 recordedClientsUpTo(writer).isEmpty() && earlier.stream().anyMatch(this::isPresent);
-        var clients = watchers.stream().filter(client -> !earlier.contains(client)).toList();
+        var clients =
+                watchers.stream()
+                        .filter(client -> !earlier.contains(client) && !bystanders.contains(client))
+                        .toList();
         return isSuperseded || clients.isEmpty()
                 ? Optional.empty()
                 : Optional.of(new RecordedWriter(writer, clients));

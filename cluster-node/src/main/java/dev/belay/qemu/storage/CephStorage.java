@@ -1,5 +1,7 @@
 package dev.belay.qemu.storage;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.belay.model.spec.DiskLocation;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.DurableFile;
@@ -16,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -91,9 +94,40 @@ record CephStorage(QemuSettings qemu, DiskLocation.CephImage image) implements D
         }
         var obstacle = findObstacle(status, writer);
         if (obstacle.isEmpty()) {
+            saveBystanders(writer, status.otherWatchers(writer));
             status.clientsToEvict(writer).forEach(this::evict);
         }
         return obstacle;
+    }
+
+    /**
+     * Ceph does not tell a client's process, so the writer is the client that was not there before.
+     */
+    private void saveBystanders(Writer writer, List<String> clients) {
+        var file = bystandersFile(writer);
+        try {
+            if (clients.isEmpty()) {
+                Files.deleteIfExists(file);
+            } else {
+                Files.write(file, clients);
+            }
+        } catch (IOException e) {
+            throw new HypervisorException("Cannot write %s: %s".formatted(file, e), true);
+        }
+    }
+
+    private List<String> readBystanders(Writer writer) {
+        var file = bystandersFile(writer);
+        try {
+            return Files.exists(file) ? Files.readAllLines(file) : List.of();
+        } catch (IOException e) {
+            throw new HypervisorException("Cannot read %s: %s".formatted(file, e), true);
+        }
+    }
+
+    private Path bystandersFile(Writer writer) {
+        var key = UUID.nameUUIDFromBytes((writer.vm() + " " + image).getBytes(UTF_8));
+        return qemu.runDir().resolve("ceph-clients." + key);
     }
 
     private void evict(String address) {
@@ -104,7 +138,7 @@ record CephStorage(QemuSettings qemu, DiskLocation.CephImage image) implements D
     @Override
     public void recordWriter(Writer writer) {
         var status = client().status();
-        var record = status.recordFor(writer);
+        var record = status.recordFor(writer, readBystanders(writer));
         if (record.isPresent()) {
             client().record(record.get());
         } else if (!status.isRecorded(writer)) {

@@ -29,6 +29,12 @@ record FileStorage(QemuSettings settings, Path file) implements DiskStorage {
                             .formatted(file),
                     true);
         }
+        if (disk.isWritableShared() && !settings.storage().trustsFileLocks()) {
+            findMissingMount()
+                    .ifPresent(reason -> {
+                        throw new HypervisorException(reason, true);
+                    });
+        }
     }
 
     /** Another writer shows when the VM starts, because the file cannot be locked. */
@@ -41,6 +47,19 @@ record FileStorage(QemuSettings settings, Path file) implements DiskStorage {
     @Override
     public Optional<String> findMissingMount() {
         return Mounts.read().describeMissingMount(file);
+    }
+
+    /**
+     * Returns why the file's mount would accept late writes.
+     *
+     * @param existing the file, or its directory if the file does not exist yet
+     */
+    Optional<String> findMountHazard(Path existing) throws IOException {
+        if (settings.storage().trustsFileLocks()) {
+            return Optional.empty();
+        }
+        var mount = NfsMount.of(existing);
+        return mount.isPresent() ? mount.get().hazard() : findMissingMount();
     }
 
     @Override

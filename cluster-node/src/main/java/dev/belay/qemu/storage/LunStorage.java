@@ -31,6 +31,9 @@ record LunStorage(DiskLocation.Lun lun) implements DiskStorage {
         var device = device();
         if (!disk.readOnly()) {
             var _ = new ReservationTool(device).read();
+            if (device.isMultipath()) {
+                MultipathConfig.SYSTEM.requireKeyFile();
+            }
         }
     }
 

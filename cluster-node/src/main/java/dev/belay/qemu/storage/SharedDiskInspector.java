@@ -65,12 +65,9 @@ public final class SharedDiskInspector {
     /** Returns what is wrong with the mount of a disk's file, if anything. */
     public static Optional<String> findMountHazard(QemuSettings settings, DiskSpec disk)
             throws IOException {
-        if (settings.storage().trustsFileLocks()
-                || !(DiskStorage.of(settings, disk) instanceof FileStorage storage)) {
-            return Optional.empty();
-        }
-        var mount = NfsMount.of(storage.file());
-        return mount.isPresent() ? mount.get().hazard() : storage.findMissingMount();
+        return DiskStorage.of(settings, disk) instanceof FileStorage storage
+                ? storage.findMountHazard(storage.file())
+                : Optional.empty();
     }
 
     private final class Inspection implements AutoCloseable {

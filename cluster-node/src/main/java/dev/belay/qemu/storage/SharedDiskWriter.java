@@ -111,7 +111,11 @@ public final class SharedDiskWriter {
             return storage.findMissingMount()
                     .or(() -> Optional.of(directory + " is not a writable directory."));
         }
-        return storage.findMissingMount();
+        var hazard =
+                copy.acceptsUnsafeMount()
+                        ? Optional.<String>empty()
+                        : storage.findMountHazard(directory);
+        return hazard.or(storage::findMissingMount);
     }
 
     private Optional<String> findObstacle(LunStorage lun) throws IOException {
@@ -124,7 +128,7 @@ public final class SharedDiskWriter {
             return Optional.of(
                     "The LUN is or was a VM's disk. Choose a blank one, or clear its reservation if nothing needs that disk.");
         }
-        long neededBytes = new QemuImg(settings).sizeBytes(source);
+        long neededBytes = Math.max(copy.plannedBytes(), new QemuImg(settings).sizeBytes(source));
         if (neededBytes > device.sizeBytes()) {
             return Optional.of(
                     "The LUN has %d MiB, but the disk has %d MiB. Choose a larger LUN."

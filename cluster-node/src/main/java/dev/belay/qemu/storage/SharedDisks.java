@@ -12,6 +12,7 @@ import dev.belay.replica.SharedDiskProbe;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -29,6 +30,11 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
             throw new HypervisorException(
                     "A shared block device can be used only once the update is final.", false);
         }
+    }
+
+    /** A migration's target opens the disks only after the source has been given up. */
+    public void requireUsable() {
+        onEachStorage((storage, disk) -> storage.check(disk));
     }
 
     /**
@@ -63,11 +69,15 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
 
     /** Call this after the disks are open, and before the guest runs. This method blocks. */
     public void recordWriter() {
+        onEachStorage((storage, _) -> storage.recordWriter(Writer.of(replica)));
+    }
+
+    private void onEachStorage(BiConsumer<DiskStorage, DiskSpec> step) {
         forEachAtOnce(
                 spec.writableSharedDisks(),
                 disk -> {
                     try {
-                        DiskStorage.of(settings, disk).recordWriter(Writer.of(replica));
+                        step.accept(DiskStorage.of(settings, disk), disk);
                     } catch (HypervisorException e) {
                         throw namingDisk(disk, e);
                     }

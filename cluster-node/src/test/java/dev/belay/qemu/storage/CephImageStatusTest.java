@@ -2,6 +2,7 @@ package dev.belay.qemu.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class CephImageStatusTest {
@@ -26,20 +27,20 @@ class CephImageStatusTest {
 
         assertThat(status.findOtherClient(WEB_5)).isPresent();
         assertThat(status.clientsToEvict(WEB_5)).isEmpty();
-        assertThat(status.recordFor(WEB_5)).isEmpty();
+        assertThat(status.recordFor(WEB_5, List.of())).isEmpty();
     }
 
     @Test
     void recordOfEarlierClusterDoesNotBlock() {
         var status = status("watcher mine", "writer web 99 gone");
 
-        assertThat(status.recordFor(WEB_5).orElseThrow()).hasToString("web 5 mine");
+        assertThat(status.recordFor(WEB_5, List.of()).orElseThrow()).hasToString("web 5 mine");
     }
 
     @Test
-    void unknownClientBlocksStartButOnlyItsLockBlocksFailover() {
-        assertThat(status("watcher other", "writer web 4 old").findOtherClient(WEB_5))
-                .contains("other");
+    void unknownClientBlocksFirstStartButOnlyItsLockBlocksLaterOnes() {
+        assertThat(status("watcher other").findOtherClient(WEB_5)).contains("other");
+        assertThat(status("watcher other", "writer web 4 old").findOtherClient(WEB_5)).isEmpty();
         assertThat(status("watcher other", "writer db 1 other").findOtherClient(WEB_5))
                 .contains("other");
         assertThat(status("watcher other", "owner old", "writer web 4 old").findOtherClient(WEB_5))
@@ -48,6 +49,18 @@ class CephImageStatusTest {
                         status("watcher other", "watcher old", "owner other", "writer web 4 old")
                                 .findOtherClient(WEB_5))
                 .contains("other");
+    }
+
+    @Test
+    void clientThatWasThereBeforeIsNotRecorded() {
+        var bystanders =
+                status("watcher other", "watcher old", "writer web 4 old").otherWatchers(WEB_5);
+
+        assertThat(
+                        status("watcher other", "watcher mine", "writer web 4 old")
+                                .recordFor(WEB_5, bystanders)
+                                .orElseThrow())
+                .hasToString("web 5 mine");
     }
 
     @Test

@@ -41,6 +41,17 @@ public record SharedDiskAssessment(Map<ServerName, SharedDiskReport> reports) {
                                 .filter(_ -> isUnchecked));
     }
 
+    /** Returns why LUNs or block devices must not be given to a VM. Every server has to answer. */
+    public Optional<String> deviceRefusal(List<ServerName> asked) {
+        var silent = asked.stream().filter(server -> !reports.containsKey(server)).toList();
+        return refusal(Optional.empty(), !asked.isEmpty())
+                .or(() ->
+                        Optional.of(
+                                        "There was no answer from %s, which may be using the device."
+                                                .formatted(names(silent)))
+                                .filter(_ -> !silent.isEmpty()));
+    }
+
     /** Returns why the storage would accept the late writes of a failed server. */
     public Optional<String> hazard() {
         return firstMessage(SharedDiskReport::hazards).or(this::unsharedLock);

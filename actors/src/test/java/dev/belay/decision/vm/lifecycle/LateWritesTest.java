@@ -145,6 +145,15 @@ class LateWritesTest {
     }
 
     @Test
+    void newDeviceIsRefusedWhileServerIsSilent() {
+        var assessment = new SharedDiskAssessment(Map.of(ALPHA, report(0)));
+
+        assertThat(assessment.deviceRefusal(List.of(ALPHA))).isEmpty();
+        assertThat(assessment.deviceRefusal(List.of(ALPHA, BETA)).orElseThrow())
+                .contains("no answer from beta");
+    }
+
+    @Test
     void vmOnUnsafeStorageMayGetUnsafeDiskButNotOneInUse() {
         var unsafe =
                 new SharedDiskAssessment(Map.of(ALPHA, report(0, "/a"), BETA, report(0, "/a")));
