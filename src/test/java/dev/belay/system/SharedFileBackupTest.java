@@ -112,9 +112,29 @@ class SharedFileBackupTest {
                 .hasMessageContaining("only while its VM is stopped");
 
         cluster.belay("vm stop fast --kill --wait");
+        assertThatThrownBy(() -> cluster.belay("vm clone fast lost --storage /missing"))
+                .hasMessageContaining("not a writable directory");
+        assertThat(cluster.belay("vm snapshots fast")).doesNotContain("clone-lost");
         cluster.belay("vm clone fast copy");
 
         assertThat(diskPath("copy")).startsWith(lab.sharedDirectory() + "/copy-disk0-");
         Script.run(System.getenv("BELAY_QEMU_IMG"), "compare", original, diskPath("copy"));
+    }
+
+    @Test
+    void undoReturnsToOriginalDiskEachTime() throws IOException {
+        var original = createFile("undo.raw");
+        lab.createVm("undo", _ -> SharedDiskVm.withoutGuest("undo", List.of(original)));
+        cluster.awaitRunning("undo");
+        cluster.belay("vm snapshot undo first --wait");
+        cluster.belay("vm revert undo first --yes --wait");
+        cluster.belay("vm stop undo --kill --wait");
+        cluster.belay("vm revert undo --undo");
+        assertThat(diskPath("undo")).isEqualTo(original);
+
+        var elsewhere = Files.createDirectories(lab.sharedDirectory().resolve("elsewhere"));
+        cluster.belay("vm revert undo first --yes --storage " + elsewhere);
+        cluster.belay("vm revert undo --undo");
+        assertThat(diskPath("undo")).isEqualTo(original);
     }
 }

@@ -128,7 +128,10 @@ final class StorageBench implements Callable<Integer> {
         var wrapper = List.of("ip", "netns", "exec", StorageServers.NAMESPACE);
         for (var workload : DiskSpeed.WORKLOADS) {
             progress.report(workload.name());
-            int requests = workload.options().contains("1M") ? 200 : 2000;
+            // Each round should take a few seconds. Ceph reads much faster than it writes.
+            int requests =
+                    (workload.options().contains("1M") ? 50 : 500)
+                            * (workload.options().contains("-w") ? 1 : 20);
             var ratios = new ArrayList<Double>();
             for (int round = 0; round < SPEED_ROUNDS; round++) {
                 double plainIops = DiskSpeed.runBench(wrapper, plain, workload, requests).iops();

@@ -43,7 +43,7 @@ public final class BackupHistory {
     private final BackupOwners owners = new BackupOwners();
     private final BackupJobHistory jobs = new BackupJobHistory();
     private final Map<VmName, List<String>> restoreSourceImages = new HashMap<>();
-    private final Map<VmName, Vm> vmsBeforeRevert = new HashMap<>();
+    private final RevertHistory reverts = new RevertHistory();
     private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
     private final Map<String, SequencedMap<ServerName, StoredBackup>> latestBackupsByTarget =
             new HashMap<>();
@@ -73,7 +73,7 @@ public final class BackupHistory {
                                 .filter(file -> sourceBackup.filter(file::startsWith).isPresent())
                                 .toList());
                 scheduledBackups.remove(vm);
-                vmsBeforeRevert.remove(vm);
+                reverts.forget(vm);
             }
             case BackupPlanEvent.BackupAttempted(_, var vm, var attempt) ->
                     attempt.directory()
@@ -97,8 +97,8 @@ public final class BackupHistory {
         if (before instanceof VmState.Present previous) {
             var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
             owners.apply(spec, event);
-            if (event instanceof VmEvent.VmReverted && previous.vm().diskHistory().hasVmRun()) {
-                vmsBeforeRevert.put(spec.name(), previous.vm());
+            if (event instanceof VmEvent.VmReverted) {
+                reverts.record(previous.vm(), spec);
             }
         }
     }
@@ -108,12 +108,9 @@ public final class BackupHistory {
         return owners;
     }
 
-    /**
-     * Returns the VM as it was before its last revert to a backup. A revert counts only if the VM
-     * had run on the disks that the revert replaced.
-     */
+    /** Returns the VM as it was before its last revert. See {@link RevertHistory#record}. */
     public synchronized Optional<Vm> vmBeforeRevert(VmName vm) {
-        return Optional.ofNullable(vmsBeforeRevert.get(vm));
+        return reverts.find(vm);
     }
 
     public BackupJobHistory jobs() {

@@ -71,7 +71,7 @@ const isFromBackup = (/** @type {Vm} */ { disks }) =>
 const hasSharedDisk = (/** @type {Vm} */ { disks }) => disks.some(({ kind }) => kind === 'SHARED');
 
 /** @type {(vm: Vm) => Input[]} */
-const storageInputs = (vm) => hasSharedDisk(vm) ? [{ label: 'Storage for the new disks (required for LUNs)', name: 'storage', placeholder: 'such as mirrored, rbd:POOL or root=lun:WWID' }] : [];
+const storageInputs = (vm) => hasSharedDisk(vm) ? [{ label: 'Storage: mirrored, a shared directory, rbd:POOL or DISK=lun:WWID', name: 'storage', placeholder: 'beside the current disks (not for LUNs)' }] : [];
 
 const undo = (/** @type {Vm} */ { name }) => button('Undo revert', {
   title: `Undo the last revert of ${name}?`, method: 'DELETE', path: `vms/${name}/revert`,

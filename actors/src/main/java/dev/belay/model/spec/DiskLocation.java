@@ -68,6 +68,6 @@ public sealed interface DiskLocation {
     static String expectedForm(String text) {
         return text.startsWith(CEPH_PREFIX)
                 ? "rbd:POOL/IMAGE or rbd:POOL/NAMESPACE/IMAGE, with letters, digits, '.', '_' and '-'"
-                : "lun:WWID, with the WWID that /lib/udev/scsi_id -g DEVICE prints";
+                : "lun:WWID, with the WWID that /lib/udev/scsi_id -g DEVICE prints: a 2 or 3, then 16 to 32 lowercase hexadecimal digits";
     }
 }

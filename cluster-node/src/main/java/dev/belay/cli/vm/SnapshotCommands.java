@@ -161,7 +161,7 @@ final class SnapshotCommands {
             name = "revert",
             description = {
                 "Revert a VM's disks to a snapshot or backup.",
-                "A running VM is powered off and started again. Its name, MAC addresses and settings do not change. The replaced disks are kept until you remove them (see belay vm disks)."
+                "A running VM is powered off and started again. Its name, MAC addresses and settings do not change. The replaced disks are kept until you remove them (for mirrored disks, see belay vm disks)."
             })
     static final class Revert extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
@@ -214,7 +214,7 @@ final class SnapshotCommands {
                                                 + storage.querySuffix()),
                         "Verifying " + snapshot);
                 session.report(
-                        "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
+                        "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (mirrored ones: belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
                                 .formatted(vmName, snapshot));
                 boolean shouldRun = vmBefore.path("desired").asText().equals("RUNNING");
                 VmOutput.printStatus(

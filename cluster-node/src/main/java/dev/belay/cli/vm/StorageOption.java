@@ -12,7 +12,7 @@ final class StorageOption {
             names = "--storage",
             paramLabel = "[DISK=]LOCATION",
             description =
-                    "Where the new disks go: mirrored, a directory on shared storage, rbd:POOL, or a blank LUN as lun:WWID. Repeatable. Default: beside the VM's shared disks if it has any, otherwise mirrored")
+                    "Where the new disks go: mirrored, a directory on shared storage, rbd:POOL, or a blank LUN as lun:WWID. Repeatable. Default: mirrored, but a copy of an existing VM's shared disk goes beside it")
     private List<String> entries = new ArrayList<>();
 
     Optional<String> value() {

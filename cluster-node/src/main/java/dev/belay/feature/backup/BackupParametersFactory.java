@@ -41,7 +41,7 @@ final class BackupParametersFactory {
                                 TIMESTAMP_FORMAT.format(now));
         return new BackupParameters(
                 directory,
-                specJsonForRestore(spec, directory),
+                Json.serialize(specForRestore(spec, directory)),
                 keepCount,
                 directoriesInUse(reader));
     }
@@ -68,7 +68,7 @@ final class BackupParametersFactory {
      * Returns the specification in the user-facing format. Each saved disk is a mirrored disk that
      * refers to its image in the backup, so that no restore can write to the original shared disk.
      */
-    private static String specJsonForRestore(VmSpec spec, String directory) {
+    static ObjectNode specForRestore(VmSpec spec, String directory) {
         // The original may be an adopted VM, which libvirt launches. A restored or cloned VM is
         // always launched by Belay.
         var fields =
@@ -87,6 +87,6 @@ final class BackupParametersFactory {
                 disk.put("format", "qcow2");
             }
         }
-        return Json.serialize(fields);
+        return fields;
     }
 }

@@ -5,6 +5,7 @@ import dev.belay.backup.BackupDirectory;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.BackupLocks;
+import dev.belay.decision.backup.CompleteDiskCopies;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.feature.vm.SharedDiskRestore;
@@ -30,6 +31,7 @@ import dev.belay.server.ServerQueryHandler;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
@@ -125,9 +127,6 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var action = vmCreationAction(vm, cloneName, storage, request);
         var backupName = query.text("from");
         var owner = snapshotResource.findOwner(vm, query);
-        if (backupName.isEmpty()) {
-            storage.requireTargetsFor(VmResource.requireVm(api, vm).spec());
-        }
         return respondWithTask(
                 request,
                 "Clone %s as %s".formatted(vm, cloneName),
@@ -135,7 +134,26 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                 backupName.isPresent()
                         ? verifyAndApply(
                                 owner, backupName.get(), guardAgainstPruning(vm, request, action))
-                        : snapshotAndApply(owner, cloneName, action));
+                        : checkStorageFirst(
+                                vm,
+                                cloneName,
+                                storage,
+                                () -> snapshotAndApply(owner, cloneName, action)));
+    }
+
+    /** Refuses unusable storage before a snapshot is taken for it. */
+    private Source<ProgressLine, ?> checkStorageFirst(
+            VmName vm,
+            VmName cloneName,
+            StorageChoice storage,
+            Supplier<Source<ProgressLine, ?>> next) {
+        var state = VmResource.requireVm(api, vm);
+        var spec =
+                BackupParametersFactory.specForRestore(state.spec(), "")
+                        .put("name", cloneName.value());
+        var restore = new SharedDiskRestore(api, spec, storage, vm.value());
+        var copies = CompleteDiskCopies.of(state, api.reader().view());
+        return copies.isEmpty() ? next.get() : restore.check(copies.getFirst().server(), next);
     }
 
     /**

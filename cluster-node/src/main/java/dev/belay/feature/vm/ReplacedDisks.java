@@ -85,7 +85,7 @@ final class ReplacedDisks {
         return Optional.of(replaced)
                 .filter(paths -> !paths.isEmpty())
                 .map(
-                        "Belay never deletes shared disks. Delete the replaced ones when you no longer need them: %s"
+                        "Belay never deletes shared disks, and an undo needs the replaced ones. Before you delete one, make sure that no VM has it again: %s"
                                 ::formatted);
     }
 

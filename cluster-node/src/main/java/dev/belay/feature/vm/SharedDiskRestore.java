@@ -95,19 +95,28 @@ public final class SharedDiskRestore {
      * @param server a server that can read the images
      */
     public Source<ProgressLine, ?> run(ServerName server, Supplier<Source<ProgressLine, ?>> next) {
-        if (!isNeeded()) {
-            return next.get();
-        }
-        SharedDiskSurvey.requireSupportedByCluster(api.reader());
-        var disks =
-                savedDisks().stream()
-                        .filter(disk -> targets.containsKey(text(disk, "name")))
-                        .toList();
         var steps = new ArrayList<Supplier<Source<ProgressLine, ?>>>();
-        disks.forEach(disk -> steps.add(() -> send(server, disk, Optional.empty())));
-        disks.forEach(disk -> steps.add(() -> write(server, disk)));
+        disksToWrite().forEach(disk -> steps.add(() -> write(server, disk)));
         steps.add(next);
-        return inSequence(steps).map(this::nameLeftovers);
+        return check(server, () -> inSequence(steps).map(this::nameLeftovers));
+    }
+
+    /** Checks all targets without writing, and then continues with {@code next}. */
+    public Source<ProgressLine, ?> check(
+            ServerName server, Supplier<Source<ProgressLine, ?>> next) {
+        if (isNeeded()) {
+            SharedDiskSurvey.requireSupportedByCluster(api.reader());
+        }
+        var steps = new ArrayList<Supplier<Source<ProgressLine, ?>>>();
+        disksToWrite().forEach(disk -> steps.add(() -> send(server, disk, Optional.empty())));
+        steps.add(next);
+        return inSequence(steps);
+    }
+
+    private List<ObjectNode> disksToWrite() {
+        return savedDisks().stream()
+                .filter(disk -> targets.containsKey(text(disk, "name")))
+                .toList();
     }
 
     /**

@@ -105,16 +105,6 @@ public record StorageChoice(Map<String, String> locations) {
         return targets;
     }
 
-    /** Throws if a copy of the VM would fail, so that no snapshot is taken in vain. */
-    public void requireTargetsFor(VmSpec original) {
-        var disks =
-                original.disks().stream()
-                        .filter(disk -> disk.isBackedUp() && !disk.isFirmwareStorage())
-                        .map(DiskSpec::name)
-                        .toList();
-        var _ = targets(original.name().value(), disks, Optional.of(original), Instant.EPOCH);
-    }
-
     private static Optional<String> locationOf(VmSpec spec, String name) {
         return spec.disks().stream()
                 .filter(disk -> disk.name().equals(name) && disk.isWritableShared())

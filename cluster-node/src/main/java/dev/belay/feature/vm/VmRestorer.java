@@ -109,8 +109,7 @@ public final class VmRestorer {
         var spec = revertedSpec(currentSpec, vmBeforeRevert.orElseThrow().spec());
         requireSameDisksIfAdopted(currentSpec, spec);
         if (spec.hasWritableSharedDisk()) {
-            // The replaced shared disks may have been deleted or reused since.
-            var _ = creationHandler.validate(spec, List.of());
+            var _ = validateReplacedDisks(spec);
         }
         new DiskPreflight(creationHandler).requireNoDiskJob(currentSpec.name());
         var files = creationHandler.queries().diskFiles();
@@ -121,6 +120,17 @@ public final class VmRestorer {
                         .send(currentSpec.name(), new VmInput.UndoRevert(spec, currentSpec, disks));
         return VmView.of(currentSpec.name(), state, creationHandler.reader().view())
                 .withWarnings(ReplacedDisks.revertWarning(currentSpec, spec).stream().toList());
+    }
+
+    /** The replaced shared disks may have been deleted or reused since. */
+    private VmSpec validateReplacedDisks(VmSpec spec) {
+        try {
+            return creationHandler.validate(spec, List.of()).spec();
+        } catch (ProblemException e) {
+            throw ProblemException.conflict(
+                    "Cannot undo the revert. With its earlier disks: " + e.problem().detail(),
+                    "Make those disks available again, or keep the current ones.");
+        }
     }
 
     /** Shared disks need no history: the VM only gets their paths back. */
@@ -135,8 +145,7 @@ public final class VmRestorer {
             throw ReplacedDisks.nothingToUndoError(name);
         }
         requireNoDiskJob(name);
-        var spec =
-                creationHandler.validate(revertedSpec(vm.spec(), previousSpec), List.of()).spec();
+        var spec = validateReplacedDisks(revertedSpec(vm.spec(), previousSpec));
         var state = creationHandler.sender().send(name, new VmInput.Revert(spec, vm.spec()));
         return VmView.of(name, state, creationHandler.reader().view())
                 .withWarnings(ReplacedDisks.revertWarning(vm.spec(), spec).stream().toList());
