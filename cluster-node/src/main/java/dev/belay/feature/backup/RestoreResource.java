@@ -8,13 +8,13 @@ import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.CompleteDiskCopies;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.BackupPins;
+import dev.belay.feature.vm.ServerJobs;
 import dev.belay.feature.vm.SharedDiskRestore;
 import dev.belay.feature.vm.StorageChoice;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.feature.vm.VmRestorer;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -23,7 +23,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.http.TaskRegistry;
-import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -254,17 +253,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private Source<ProgressLine, ?> startVerification(ServerName server, String directory) {
-        var reply =
-                HandlerGroup.await(
-                        api.servers()
-                                .openStream(
-                                        server,
-                                        replyTo ->
-                                                new ServerQueryHandler.VerifyBackup(
-                                                        directory, replyTo)));
-        return ProgressChannel.decode(
-                ReplyAwaiter.getOrThrow(
-                        reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
+        return new ServerJobs(api.servers())
+                .start(server, replyTo -> new ServerQueryHandler.VerifyBackup(directory, replyTo));
     }
 
     private static Source<ProgressLine, ?> applyToVerifiedBackup(

@@ -6,11 +6,8 @@ import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
-import dev.belay.http.HandlerGroup;
 import dev.belay.http.ProblemException;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.TaskRegistry;
-import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -175,17 +172,8 @@ public final class SharedDiskRestore {
                         text(disk, "format").equals("raw") ? "raw" : "qcow2",
                         disk.path("sizeMiB").asLong() << 20,
                         acceptsUnsafeMount);
-        var reply =
-                HandlerGroup.await(
-                        api.servers()
-                                .openStream(
-                                        server,
-                                        replyTo ->
-                                                new ServerQueryHandler.WriteSharedDisk(
-                                                        copy, replyTo)));
-        return ProgressChannel.decode(
-                ReplyAwaiter.getOrThrow(
-                        reply, ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again.")));
+        return new ServerJobs(api.servers())
+                .start(server, replyTo -> new ServerQueryHandler.WriteSharedDisk(copy, replyTo));
     }
 
     /** They are not deleted, because a request whose outcome is unknown may have used them. */
