@@ -122,7 +122,7 @@ class SharedFileBackupTest {
     }
 
     @Test
-    void undoReturnsToOriginalDiskEachTime() throws IOException {
+    void undoReturnsToOriginalDiskEachTime(@TempDir Path elsewhere) throws IOException {
         var original = createFile("undo.raw");
         lab.createVm("undo", _ -> SharedDiskVm.withoutGuest("undo", List.of(original)));
         cluster.awaitRunning("undo");
@@ -132,7 +132,6 @@ class SharedFileBackupTest {
         cluster.belay("vm revert undo --undo");
         assertThat(diskPath("undo")).isEqualTo(original);
 
-        var elsewhere = Files.createDirectories(lab.sharedDirectory().resolve("elsewhere"));
         cluster.belay("vm revert undo first --yes --storage " + elsewhere);
         cluster.belay("vm revert undo --undo");
         assertThat(diskPath("undo")).isEqualTo(original);

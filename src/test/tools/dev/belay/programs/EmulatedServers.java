@@ -80,8 +80,12 @@ public final class EmulatedServers implements AutoCloseable {
         }
         launch(WITNESS, "sh", "-c", "exec setpriv --pdeathsig KILL " + nodeCommand(WITNESS));
         powerOn(SERVERS);
-        // The first check of a VM makes a server probe its QEMU, which takes most of a minute.
         for (var server : SERVERS) {
+            // Until a server knows its QEMU, each check of a VM starts another probe. Those slow
+            // each other down until all of them time out.
+            await(
+                    server + " to identify its QEMU",
+                    () -> get("servers/" + server).path("qemu").isTextual());
             var spec = SharedDiskVm.withoutGuest("probe", List.of("mirrored"));
             spec.putObject("placement").putArray("only").add(server);
             await(server + " to accept VMs", () -> isAccepted(spec));
