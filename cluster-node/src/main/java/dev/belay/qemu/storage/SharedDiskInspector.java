@@ -117,10 +117,9 @@ public final class SharedDiskInspector {
                 return findAlias(storage)
                         .or(() -> awaitNoOtherUser(storage))
                         .map("is in use. "::concat);
-            } catch (UncheckedIOException | HypervisorException e) {
+            } catch (HypervisorException e) {
                 storage.check(disk);
-                var cause = e instanceof UncheckedIOException wrapper ? wrapper.getCause() : e;
-                return Optional.of("could not be checked for other users: " + cause.getMessage());
+                return Optional.of("could not be checked for other users: " + e.getMessage());
             }
         }
 
@@ -182,7 +181,7 @@ public final class SharedDiskInspector {
         try {
             return storage.findOtherUser();
         } catch (IOException e) {
-            throw new UncheckedIOException(e);
+            throw new HypervisorException(String.valueOf(e.getMessage()), true);
         }
     }
 
