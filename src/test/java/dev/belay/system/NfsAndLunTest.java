@@ -109,6 +109,8 @@ class NfsAndLunTest {
                         server,
                         "umount -l /mnt/unsafe; echo 'nas:/vms /mnt/absent nfs defaults 0 0' >/etc/fstab"));
         assertThat(refusal("/mnt/absent/other")).contains("/mnt/absent is not mounted");
+        SERVERS.forEach(server -> cluster.run(server, "truncate -s 16M /mnt/absent/local"));
+        assertThat(refusal("/mnt/absent/local")).contains("/mnt/absent is not mounted");
     }
 
     @Test
@@ -158,7 +160,8 @@ class NfsAndLunTest {
         assertThat(cluster.belay("vm", "revert", "saved", "first", "--yes").output())
                 .contains("disk1=lun:WWID");
         assertThat(refusedRevertTo(lun(9))).containsPattern("holds data|itself uses it");
-        assertThat(refusedRevertTo(lun(2))).contains("is or was a VM's disk");
+        assertThat(refusedRevertTo(lun(2))).contains("is a disk of VM 'saved'");
+        assertThat(refusedRevertTo(lun(5))).contains("On bravo", "The server itself uses it");
         belay("vm", "revert", "saved", "first", "--yes", "--storage", "disk1=" + lun(3));
 
         assertThat(vm("saved").at("/disks/0/path").asText()).startsWith("/mnt/vms/saved-disk0-");
@@ -170,6 +173,7 @@ class NfsAndLunTest {
         assertThat(SERVERS.stream().map(server -> cluster.run(server, rewrite).strip()))
                 .as("the LUN of a stopped VM still rejects other servers")
                 .containsExactlyInAnyOrder("accepted", "rejected");
+        assertThat(refusedRevertTo(lun(2))).contains("is or was a VM's disk");
         belay("vm", "backup", "saved", "--to", "/backup");
     }
 

@@ -136,4 +136,19 @@ class SharedFileBackupTest {
         cluster.belay("vm revert undo --undo");
         assertThat(diskPath("undo")).isEqualTo(original);
     }
+
+    @Test
+    void cloneToSharedStorageIsRefusedAboveLevelRestart() throws IOException {
+        lab.createVm(
+                "pair",
+                _ ->
+                        SharedDiskVm.withoutGuest("pair", List.of("mirrored"))
+                                .put("level", "component"));
+        cluster.awaitRunning("pair");
+
+        assertThatThrownBy(() ->
+                        cluster.belay("vm clone pair other --storage " + lab.sharedDirectory()))
+                .hasMessageContaining("Level component requires mirrored disks");
+        assertThat(cluster.belay("vm snapshots pair")).doesNotContain("clone-other");
+    }
 }

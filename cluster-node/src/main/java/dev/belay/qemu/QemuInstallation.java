@@ -336,12 +336,21 @@ public final class QemuInstallation {
                                 .hasPassed());
     }
 
+    /** Runs one probe at a time, or the probes on a slow server make each other time out. */
     private Tool.Result queryVersion(Path program) {
-        var result = Tool.run(PROBE_TIMEOUT, List.of(program.toString(), "--version"));
-        if (result.isSuccess()) {
-            QemuBuild.of(program).ifPresent(build -> versionOutputByBuild.put(build, result));
+        var build = QemuBuild.of(program);
+        synchronized (versionOutputByBuild) {
+            var result =
+                    build.map(versionOutputByBuild::get)
+                            .orElseGet(() ->
+                                    Tool.run(
+                                            PROBE_TIMEOUT,
+                                            List.of(program.toString(), "--version")));
+            if (result.isSuccess()) {
+                build.ifPresent(key -> versionOutputByBuild.put(key, result));
+            }
+            return result;
         }
-        return result;
     }
 
     private QemuBuild currentBuild() {

@@ -129,10 +129,7 @@ record BackupStarter(
                 : replyWithVssWarning;
     }
 
-    /**
-     * A VM may start on any server while its shared disks are read. That spoils the backup, and on
-     * Ceph the start has to wait for the backup's client.
-     */
+    /** A VM may start on any server while its shared disks are read, which spoils the backup. */
     private Source<ProgressLine, ?> endWhenStarted(VmSpec spec, Source<ProgressLine, ?> progress) {
         if (!spec.hasWritableSharedDisk()) {
             return progress;

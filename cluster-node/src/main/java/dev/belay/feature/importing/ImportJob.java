@@ -59,7 +59,7 @@ final class ImportJob {
         this.pendingPlan = plan.copy();
         this.stagingArea = stagingArea;
         this.creator = creator;
-        this.sharedDisks = new SharedDiskImport(stagingArea, storage, progressJob);
+        this.sharedDisks = new SharedDiskImport(stagingArea, creator, storage, progressJob);
         this.stagingDirectory = stagingArea.reserveDirectory();
         this.monitor = stagingArea.createMonitor(stagingDirectory);
     }
@@ -158,7 +158,7 @@ final class ImportJob {
                                                 : "Nothing was changed. Check the storage and the node's log.");
                     }
                 };
-        progressJob.send(ProgressLine.failed(message + sharedDisks.describeLeftovers()));
+        progressJob.send(ProgressLine.failed(sharedDisks.withLeftovers(message)));
     }
 
     private void cancel() {

@@ -1,6 +1,8 @@
 package dev.belay.feature.importing;
 
+import dev.belay.feature.vm.SharedDiskRestore;
 import dev.belay.feature.vm.StorageChoice;
+import dev.belay.feature.vm.VmCreator;
 import dev.belay.importer.disk.ImportPlan;
 import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.job.ProgressJob;
@@ -21,12 +23,18 @@ import java.util.Optional;
 /** Moves the converted disks of an import from the staging directory to shared storage. */
 final class SharedDiskImport {
     private final ImportStagingArea stagingArea;
+    private final VmCreator creator;
     private final StorageChoice choice;
     private final ProgressJob job;
     private final Instant startedAt = Instant.now();
     private final List<String> writtenPaths = new ArrayList<>();
 
-    SharedDiskImport(ImportStagingArea stagingArea, StorageChoice choice, ProgressJob job) {
+    SharedDiskImport(
+            ImportStagingArea stagingArea,
+            VmCreator creator,
+            StorageChoice choice,
+            ProgressJob job) {
+        this.creator = creator;
         this.stagingArea = stagingArea;
         this.choice = choice;
         this.job = job;
@@ -44,8 +52,10 @@ final class SharedDiskImport {
     /** Fails before hours are spent on the conversion. */
     void checkTargets(VmSpec spec, ImportPlan plan) {
         targets(spec)
-                .forEach((disk, target) ->
-                        write(target, Optional.empty(), plan.sizeBytes(spec.name(), disk)));
+                .forEach((disk, target) -> {
+                    creator.requireUnusedDevice(spec.name(), disk, target);
+                    write(target, Optional.empty(), plan.sizeBytes(spec.name(), disk));
+                });
     }
 
     /** Returns the specification with the new disks. */
@@ -54,7 +64,12 @@ final class SharedDiskImport {
         var disks = new ArrayList<DiskSpec>();
         for (var disk : spec.disks()) {
             var target = targets.get(disk.name());
-            disks.add(target == null ? disk : move(disk, target, stagingDirectory));
+            if (target == null) {
+                disks.add(disk);
+            } else {
+                creator.requireUnusedDevice(spec.name(), disk.name(), target);
+                disks.add(move(disk, target, stagingDirectory));
+            }
         }
         return spec.withDisks(disks);
     }
@@ -77,10 +92,7 @@ final class SharedDiskImport {
         stagingArea.write(new SharedDiskCopy(target, image, "raw", plannedBytes, false), job);
     }
 
-    String describeLeftovers() {
-        return writtenPaths.isEmpty()
-                ? ""
-                : " These new disks remain; delete them unless a VM uses them: "
-                        + String.join(", ", writtenPaths);
+    String withLeftovers(String error) {
+        return SharedDiskRestore.withLeftovers(error, writtenPaths);
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.feature.vm;
 
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.vm.placement.SharedDiskAssessment;
 import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.NodeContext;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Gatherers;
 
 /**
  * Keeps the cluster log informed about the shared storage of the VMs on this server. It checks a VM
@@ -29,6 +31,9 @@ public final class SharedDiskMonitor {
 
     /** Short, because an operator may be fixing the problem. */
     private static final Duration HAZARD_RECHECK_INTERVAL = Duration.ofSeconds(20);
+
+    /** A server with a hung mount makes each check wait for its timeout. */
+    private static final int CONCURRENT_CHECKS = 4;
 
     private record Check(Set<ServerName> reachableServers, TimeMark expiry) {}
 
@@ -78,15 +83,24 @@ public final class SharedDiskMonitor {
             return;
         }
         var reachableServers = Set.copyOf(node.servers().reachableServers());
-        for (var state : vms) {
-            var last = checks.get(state.replicaId());
-            if (last == null
-                    || last.expiry().hasPassed()
-                    || !last.reachableServers().equals(reachableServers)) {
-                checks.put(
-                        state.replicaId(),
-                        new Check(reachableServers, TimeMark.after(check(state))));
-            }
+        var dueVms = vms.stream().filter(state -> isDue(state, reachableServers));
+        dueVms.gather(Gatherers.windowFixed(CONCURRENT_CHECKS))
+                .forEach(batch -> checkAtOnce(batch, reachableServers));
+    }
+
+    private boolean isDue(VmState.Running state, Set<ServerName> reachableServers) {
+        var last = checks.get(state.replicaId());
+        return last == null
+                || last.expiry().hasPassed()
+                || !last.reachableServers().equals(reachableServers);
+    }
+
+    private void checkAtOnce(List<VmState.Running> vms, Set<ServerName> reachableServers) {
+        var assessments = vms.stream().map(state -> survey.assess(state.spec())).toList();
+        for (int i = 0; i < vms.size(); i++) {
+            var interval = report(vms.get(i), Await.result(assessments.get(i)));
+            checks.put(
+                    vms.get(i).replicaId(), new Check(reachableServers, TimeMark.after(interval)));
         }
     }
 
@@ -102,9 +116,8 @@ public final class SharedDiskMonitor {
     }
 
     /** Returns the time until the next check. */
-    private Duration check(VmState.Running state) {
+    private Duration report(VmState.Running state, SharedDiskAssessment assessment) {
         var servers = survey.serversFor(state.spec());
-        var assessment = Await.result(survey.assess(state.spec()));
         boolean hasFenceAgent =
                 node.settings().fenceAgents().agents().containsKey(state.replicaId().server());
         var status = assessment.statusOf(state.vm(), servers, hasFenceAgent);

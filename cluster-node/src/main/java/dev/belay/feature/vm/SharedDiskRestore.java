@@ -165,6 +165,11 @@ public final class SharedDiskRestore {
     }
 
     private Source<ProgressLine, ?> send(ServerName server, JsonNode disk, Optional<String> image) {
+        new SharedDiskSurvey(api.reader(), api.servers())
+                .requireUnusedDevice(
+                        VmResource.parseName(text(spec, "name")),
+                        text(disk, "name"),
+                        targetOf(disk));
         var copy =
                 new SharedDiskCopy(
                         targetOf(disk),
@@ -180,12 +185,17 @@ public final class SharedDiskRestore {
     private ProgressLine nameLeftovers(ProgressLine line) {
         return line.error()
                 .filter(_ -> !writtenPaths.isEmpty())
-                .map(error ->
-                        ProgressLine.failed(
-                                "%s These new disks remain; delete them unless a VM uses them: %s"
-                                        .formatted(
-                                                error.replace(VmResource.NOTHING_CHANGED, ""),
-                                                String.join(", ", writtenPaths))))
+                .map(error -> ProgressLine.failed(withLeftovers(error, writtenPaths)))
                 .orElse(line);
+    }
+
+    /** Adds the disks that were written before a failure to its message. */
+    public static String withLeftovers(String error, List<String> writtenPaths) {
+        return writtenPaths.isEmpty()
+                ? error
+                : "%s These new disks remain; delete them unless a VM uses them: %s"
+                        .formatted(
+                                error.replace(VmResource.NOTHING_CHANGED, ""),
+                                String.join(", ", writtenPaths));
     }
 }

@@ -12,6 +12,8 @@ import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskLocation;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -76,8 +78,10 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
         }
         var devices = newDisks.stream().filter(SharedDiskSurvey::isDevice).toList();
         var others = newDisks.stream().filter(disk -> !isDevice(disk)).toList();
+        var otherSpecs = allSpecs().filter(other -> !other.name().equals(spec.name()));
         var refusal =
-                checkDevices(spec, devices).or(() -> checkFilesAndImages(spec, others, existing));
+                checkDevices(spec.name(), devices, Stream.concat(Stream.of(spec), otherSpecs))
+                        .or(() -> checkFilesAndImages(spec, others, existing));
         if (refusal.isPresent()) {
             throw new ProblemException(
                     Problem.Code.NO_ELIGIBLE_SERVER,
@@ -87,15 +91,39 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
         }
     }
 
+    /**
+     * Throws if a VM or a server uses a LUN that a copy is about to overwrite. The server that
+     * copies cannot tell, because an unwritten LUN looks blank.
+     */
+    void requireUnusedDevice(VmName vm, String diskName, String target) {
+        var disk = new DiskSpec(diskName, DiskKind.SHARED, Optional.of(target), "raw", 0);
+        if (!isDevice(disk)) {
+            return;
+        }
+        var refusal =
+                allSpecs()
+                        .filter(spec -> spec.files().anyMatch(target::equals))
+                        .findFirst()
+                        .map(spec -> "%s is a disk of VM '%s'.".formatted(target, spec.name()))
+                        .or(() -> checkDevices(vm, List.of(disk), allSpecs()));
+        if (refusal.isPresent()) {
+            throw ProblemException.conflict(
+                    refusal.get() + VmResource.NOTHING_CHANGED,
+                    "Choose a LUN that all servers can check, and that nothing uses.");
+        }
+    }
+
+    private Stream<VmSpec> allSpecs() {
+        return reader.vms().stream().map(VmState.Present::spec);
+    }
+
     /** Any server may have mounted a device, even one that the VM never runs on. */
-    private Optional<String> checkDevices(VmSpec spec, List<DiskSpec> devices) {
+    private Optional<String> checkDevices(VmName vm, List<DiskSpec> devices, Stream<VmSpec> users) {
         if (devices.isEmpty()) {
             return Optional.empty();
         }
         var reachable = reachable(allServers());
-        var probe =
-                new SharedDiskProbe(
-                        spec.name(), devices, FIRST_LOCK_OFFSET, true, devicesInUse(spec));
+        var probe = new SharedDiskProbe(vm, devices, FIRST_LOCK_OFFSET, true, devicesOf(users));
         return HandlerGroup.await(ask(reachable, probe, DEVICE_TIMEOUT)).deviceRefusal(reachable);
     }
 
@@ -146,13 +174,8 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                                                         reply -> reply.getValue().report()))));
     }
 
-    private List<String> devicesInUse(VmSpec spec) {
-        var otherSpecs =
-                reader.vms().stream()
-                        .map(VmState.Present::spec)
-                        .filter(other -> !other.name().equals(spec.name()));
-        return Stream.concat(Stream.of(spec), otherSpecs)
-                .flatMap(each -> each.writableSharedDisks().stream())
+    private static List<String> devicesOf(Stream<VmSpec> specs) {
+        return specs.flatMap(spec -> spec.writableSharedDisks().stream())
                 .filter(SharedDiskSurvey::isDevice)
                 .flatMap(disk -> disk.path().stream())
                 .toList();

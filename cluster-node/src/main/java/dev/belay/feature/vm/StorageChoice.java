@@ -43,18 +43,21 @@ public record StorageChoice(Map<String, String> locations) {
     /** Parses entries of the form {@code [DISK=]LOCATION}, separated by commas. */
     public static StorageChoice parse(String text) {
         if (text.length() > MAX_LENGTH) {
-            throw invalid("The storage is longer than %d characters".formatted(MAX_LENGTH));
+            throw invalid(
+                    "The list of storage locations is longer than %d characters"
+                            .formatted(MAX_LENGTH));
         }
         var locations = new HashMap<String, String>();
         for (var entry : text.split(",", -1)) {
             var parts = ENTRY.matcher(entry);
             if (!parts.matches() || !isLocation(parts.group(2))) {
                 throw invalid(
-                        "'%s' is not a storage".formatted(QueryParameters.toDisplayText(entry)));
+                        "'%s' is not a storage location"
+                                .formatted(QueryParameters.toDisplayText(entry)));
             }
             var disk = Optional.ofNullable(parts.group(1)).orElse("");
             if (locations.put(disk, parts.group(2)) != null) {
-                throw invalid("The storage of a disk is given twice");
+                throw invalid("A disk has two storage locations");
             }
         }
         return new StorageChoice(locations);

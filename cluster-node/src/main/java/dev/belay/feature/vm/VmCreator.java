@@ -67,6 +67,12 @@ public final class VmCreator {
         SharedDiskSurvey.requireSupportedByCluster(creationHandler.reader());
     }
 
+    /** Throws if a VM or a server uses the LUN that a disk is about to be copied to. */
+    public void requireUnusedDevice(VmName vm, String disk, String target) {
+        new SharedDiskSurvey(creationHandler.reader(), creationHandler.queries().serverQueries())
+                .requireUnusedDevice(vm, disk, target);
+    }
+
     /** Sends a request that the calling code has already validated. */
     public VmState sendRequest(VmName vm, VmInput.Request request) {
         return creationHandler.sender().send(vm, request);

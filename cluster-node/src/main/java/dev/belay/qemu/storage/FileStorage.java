@@ -29,7 +29,13 @@ record FileStorage(QemuSettings settings, Path file) implements DiskStorage {
                             .formatted(file),
                     true);
         }
-        if (disk.isWritableShared() && !settings.storage().trustsFileLocks()) {
+        if (disk.isWritableShared()) {
+            requireMount();
+        }
+    }
+
+    private void requireMount() {
+        if (!settings.storage().trustsFileLocks()) {
             findMissingMount()
                     .ifPresent(reason -> {
                         throw new HypervisorException(reason, true);
@@ -64,6 +70,7 @@ record FileStorage(QemuSettings settings, Path file) implements DiskStorage {
 
     @Override
     public Optional<String> exclude(Writer writer) {
+        requireMount();
         return Optional.empty();
     }
 

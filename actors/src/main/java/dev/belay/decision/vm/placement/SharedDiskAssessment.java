@@ -44,7 +44,7 @@ public record SharedDiskAssessment(Map<ServerName, SharedDiskReport> reports) {
     /** Returns why LUNs or block devices must not be given to a VM. Every server has to answer. */
     public Optional<String> deviceRefusal(List<ServerName> asked) {
         var silent = asked.stream().filter(server -> !reports.containsKey(server)).toList();
-        return refusal(Optional.empty(), !asked.isEmpty())
+        return refusal(Optional.empty(), true)
                 .or(() ->
                         Optional.of(
                                         "There was no answer from %s, which may be using the device."

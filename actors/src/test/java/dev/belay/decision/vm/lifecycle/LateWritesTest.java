@@ -151,6 +151,8 @@ class LateWritesTest {
         assertThat(assessment.deviceRefusal(List.of(ALPHA))).isEmpty();
         assertThat(assessment.deviceRefusal(List.of(ALPHA, BETA)).orElseThrow())
                 .contains("no answer from beta");
+        assertThat(new SharedDiskAssessment(Map.of()).deviceRefusal(List.of()).orElseThrow())
+                .contains("No server could check it");
     }
 
     @Test
