@@ -3,6 +3,7 @@ package dev.belay;
 import dev.belay.cli.CliCommands;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.doctor.DoctorCommand;
+import dev.belay.doctor.ReportCommand;
 import dev.belay.lab.Demo;
 import dev.belay.lab.LabCommand;
 import dev.belay.node.NodeCommand;
@@ -75,6 +76,7 @@ public final class Main {
     private static List<Object> selectCommands(String[] args) {
         var allCommands = new ArrayList<>(List.of(new LabCommand(), new Demo(), new NodeCommand()));
         allCommands.add(new DoctorCommand());
+        allCommands.add(new ReportCommand());
         allCommands.add(new InitCommand());
         allCommands.add(new JoinCommand());
         allCommands.addAll(CliCommands.candidates());

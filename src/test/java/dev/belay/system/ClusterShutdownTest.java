@@ -87,6 +87,7 @@ class ClusterShutdownTest {
     @Test
     void upsShutsDownInOrderAlthoughPowerReturnsMidway(@TempDir Path directory) throws IOException {
         cluster.belay("vm protect web --level system --wait");
+        cluster.belay("vm change db --cpus 2");
         assertThat(db.runShell("echo unflushed >/data/note && echo ok")).isEqualTo("ok");
         try (var ups = new SimulatedUps(directory)) {
             ups.start(shutdownCommand("5m"));
@@ -107,6 +108,9 @@ class ClusterShutdownTest {
         lab.post("/api/v1/vms/web/protect?level=restart");
         assertOnlyRunningVmsReturn();
         assertThat(db.runShell("cat /data/note")).isEqualTo("unflushed");
+        assertThat(db.runShell("grep -c ^processor /proc/cpuinfo")).isEqualTo("1");
+        assertThat(cluster.vm("db").has("pending")).isTrue();
+        cluster.belay("vm change db --discard-pending");
         assertThat(startsAndStops())
                 .endsWith(
                         "StopBegan web",

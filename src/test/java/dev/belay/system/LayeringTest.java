@@ -66,7 +66,7 @@ class LayeringTest {
     void decisionPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.decision",
-                "alert capacity drill link shutdown",
+                "alert capacity drill link shutdown task",
                 "status",
                 "backup image membership upgrade",
                 "vm",
@@ -107,7 +107,7 @@ class LayeringTest {
     void featuresDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.feature",
-                "adoption alert backup drill encryption image importing link membership shutdown upgrade",
+                "activity adoption alert backup drill encryption image importing link membership shutdown upgrade",
                 "access status",
                 "server vm",
                 ".");

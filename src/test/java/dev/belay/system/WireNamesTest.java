@@ -20,6 +20,7 @@ import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.task.ClusterTasks;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
@@ -61,6 +62,7 @@ class WireNamesTest {
                     AccessInput.class,
                     RevokedSessions.RevokeSession.class,
                     CapacityPolicy.Input.class,
+                    ClusterTasks.Input.class,
                     BackupJobs.Input.class,
                     ClusterShutdown.Input.class,
                     ClusterLinks.Input.class,

@@ -465,7 +465,7 @@ final class ServerModel {
             case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->
                     pendingWork.add(new PendingWork.BorrowDisks(replicaId, mirror));
             // The explorer models neither ISOs nor the contents of checkpoints.
-            case ReplicaCommand.InsertIsos _ -> {}
+            case ReplicaCommand.InsertIsos _, ReplicaCommand.ReconnectNics _ -> {}
             case ReplicaCommand.CheckJob(var job) ->
                     sendToVmEntity(world, vm, new VmInput.DiskJobFinished(job));
             case ReplicaCommand.CancelCopy

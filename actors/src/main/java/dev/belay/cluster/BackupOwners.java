@@ -8,7 +8,9 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -52,6 +54,9 @@ public final class BackupOwners {
         final Set<String> targetDirectories = new TreeSet<>();
         final Map<String, List<String>> diskNamesByBackup = new HashMap<>();
         List<SnapshotRecord> snapshots = List.of();
+
+        /** When each backup or snapshot was completed, by its directory's name. */
+        final Map<String, Instant> completionTimes = new HashMap<>();
     }
 
     synchronized void onVmCreated(String id, VmSpec spec) {
@@ -102,10 +107,13 @@ public final class BackupOwners {
                     latestVm(name)
                             .filter(_ -> attempt.directory().isPresent())
                             .ifPresent(vm -> scheduledVms.put(name, vm));
-            case BackupPlanEvent.BackupStored(_, var name, var backup) ->
+            case BackupPlanEvent.BackupStored(var at, var name, var backup) ->
                     latestVm(name)
                             .ifPresent(vm -> {
                                 addBackup(vm, backup.directory());
+                                vm.ownerState.completionTimes.put(baseName(backup.directory()), at);
+                                backup.prunedBackups()
+                                        .forEach(vm.ownerState.completionTimes::remove);
                                 backup.prunedBackups()
                                         .forEach(vm.ownerState.diskNamesByBackup::remove);
                             });
@@ -133,6 +141,7 @@ public final class BackupOwners {
 
     private static void removeBackup(OwnerState ownerState, String snapshotName, String directory) {
         ownerState.diskNamesByBackup.remove(baseName(directory));
+        ownerState.completionTimes.remove(baseName(directory));
         ownerState.snapshots =
                 ownerState.snapshots.stream()
                         .filter(snapshot -> !snapshot.isReplacedBy(snapshotName, directory))
@@ -144,6 +153,17 @@ public final class BackupOwners {
      */
     public synchronized Optional<BackupOwner> findByName(VmName name) {
         return latestVm(name).map(this::toOwner);
+    }
+
+    /** Returns when the VM's newest remaining backup was completed. Snapshots do not count. */
+    public synchronized Optional<Instant> lastBackupOf(VmName name) {
+        return latestVm(name)
+                .flatMap(vm -> {
+                    var times = new HashMap<>(vm.ownerState.completionTimes);
+                    vm.ownerState.snapshots.forEach(
+                            snapshot -> times.remove(baseName(snapshot.directory())));
+                    return times.values().stream().max(Comparator.naturalOrder());
+                });
     }
 
     public synchronized Optional<BackupOwner> findById(String vmId) {

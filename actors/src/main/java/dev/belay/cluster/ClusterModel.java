@@ -89,6 +89,7 @@ public final class ClusterModel implements AutoCloseable {
 
     private final Map<VmName, OutdatedCopies> outdatedCopies = new ConcurrentHashMap<>();
     private final BackupHistory backupHistory = new BackupHistory();
+    private final UnfinishedRenames renames = new UnfinishedRenames();
     private final Singletons singletons = new Singletons();
     private final Semaphore appendSignal = new Semaphore(1);
     private final Thread readerThread;
@@ -192,6 +193,8 @@ public final class ClusterModel implements AutoCloseable {
                     var before = vm(name);
                     var after = VmEventHandler.apply(before, event);
                     outdatedCopies.put(name, outdatedCopies(name).after(before, event, after));
+                    // VmRenamer relies on this order.
+                    renames.apply(name, event);
                     storeVm(name, after);
                     backupHistory.applyVmTransition(before, event, after);
                 }
@@ -300,6 +303,10 @@ public final class ClusterModel implements AutoCloseable {
      */
     public long lastSequenceNr(String persistenceId) {
         return lastSequenceNrs.getOrDefault(persistenceId, 0L);
+    }
+
+    public UnfinishedRenames renames() {
+        return renames;
     }
 
     public boolean hasReadUpTo(long offset) {

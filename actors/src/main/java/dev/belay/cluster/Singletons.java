@@ -33,6 +33,7 @@ import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipStateMachine;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.task.ClusterTasks;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -156,6 +157,16 @@ public final class Singletons {
                     BackupJobs::decide,
                     BackupJobs::apply);
 
+    public static final Singleton<ClusterTasks.Input, ClusterTasks.Event, ClusterTasks> TASKS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "tasks",
+                    ClusterTasks.Event.class,
+                    ClusterTasks.NONE,
+                    ClusterTasks::decide,
+                    ClusterTasks::apply,
+                    state -> state.tasks().size() + " tasks");
+
     public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
@@ -169,7 +180,8 @@ public final class Singletons {
                     LINKS,
                     SHUTDOWN,
                     CAPACITY_POLICY,
-                    BACKUP_JOBS);
+                    BACKUP_JOBS,
+                    TASKS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

@@ -9,6 +9,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -176,6 +177,13 @@ public sealed interface VmAction {
             implements ReplicaCommand {
         public SetIsos {
             drives = List.copyOf(drives);
+        }
+    }
+
+    /** Connects the guest's NICs to these bridges and VLANs. There is no reply. */
+    record ReconnectNics(ReplicaId replicaId, List<NicSpec> nics) implements ReplicaCommand {
+        public ReconnectNics {
+            nics = List.copyOf(nics);
         }
     }
 

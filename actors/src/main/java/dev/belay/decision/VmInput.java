@@ -75,6 +75,25 @@ public sealed interface VmInput {
     record UndoRevert(VmSpec spec, @WireName("from") VmSpec baseSpec, OrphanedDisks disks)
             implements Request {}
 
+    /**
+     * Like {@link ChangeSpec}, but whatever needs a restart becomes pending instead of being
+     * refused.
+     *
+     * @param baseSpec the spec that {@code spec} was derived from, with any pending change
+     */
+    record ChangeOrDefer(VmSpec spec, VmSpec baseSpec) implements Request {
+        public static final int MIN_CLUSTER_VERSION = 4;
+    }
+
+    /**
+     * Deletes a stopped VM, and records how to create it under the new name. It must still have the
+     * spec and epoch that the sender saw.
+     */
+    record Rename(VmName to, VmSpec baseSpec, Epoch baseEpoch) implements Request {}
+
+    /** A {@link Start} or {@link Stop} that leaves a pending change pending. */
+    record KeepHardware(Request request) implements Request {}
+
     record Start() implements Request {}
 
     /** Starts a stopped VM from the ISO in this CD drive, for one boot. */

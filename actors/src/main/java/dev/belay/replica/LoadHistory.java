@@ -6,6 +6,7 @@ import dev.belay.model.VmName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -13,10 +14,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a day of load samples for this server and its VMs, in bounded memory. This class is
- * thread-safe.
+ * Keeps a day of load samples for this server and its VMs, in bounded memory. It also keeps copies
+ * of another server's samples, which outlive that server's failure. This class is thread-safe.
  */
 public final class LoadHistory {
     public static final Duration SAMPLE_INTERVAL = Duration.ofSeconds(10);
@@ -101,6 +103,10 @@ public final class LoadHistory {
     /** The key {@code Optional.empty()} stands for the server itself. */
     private final Map<Optional<VmName>, Series> seriesByVm = new HashMap<>();
 
+    private record Origin(ServerName server, Optional<VmName> vm) {}
+
+    private final Map<Origin, Series> copies = new HashMap<>();
+
     private Optional<Reading> lastReading = Optional.empty();
 
     public synchronized void add(Reading reading) {
@@ -129,12 +135,25 @@ public final class LoadHistory {
                                                             reading)));
                 });
         lastReading = Optional.of(reading);
-        seriesByVm
-                .values()
-                .removeIf(series ->
-                        series.lastHour.getLast().at()
-                                < reading.at().getEpochSecond()
-                                        - PERIODS_PER_DAY * AVERAGING_PERIOD_SECONDS);
+        long dayAgo = reading.at().getEpochSecond() - PERIODS_PER_DAY * AVERAGING_PERIOD_SECONDS;
+        seriesByVm.values().removeIf(series -> series.lastHour.getLast().at() < dayAgo);
+        copies.values().removeIf(series -> series.lastHour.getLast().at() < dayAgo);
+    }
+
+    /** Stores another server's {@link #latestSamples}, except for those that it has already. */
+    public synchronized void addCopies(
+            ServerName server, Map<Optional<VmName>, LoadSample> samples) {
+        samples.forEach((vm, sample) -> {
+            var series = copies.computeIfAbsent(new Origin(server, vm), _ -> new Series());
+            if (series.lastHour.isEmpty() || series.lastHour.getLast().at() != sample.at()) {
+                series.add(sample);
+            }
+        });
+    }
+
+    /** Returns the copies of a server's own samples, like {@link #samples}. */
+    public synchronized List<LoadSample> copiedSamples(ServerName server, boolean wholeDay) {
+        return samplesOf(copies.get(new Origin(server, Optional.empty())), wholeDay);
     }
 
     private void addSample(
@@ -185,8 +204,17 @@ public final class LoadHistory {
      *     last hour
      */
     public synchronized List<LoadSample> samples(Optional<VmName> vm, boolean wholeDay) {
-        var series = seriesByVm.get(vm);
-        if (series == null) {
+        var copied =
+                copies.entrySet().stream()
+                        .filter(copy -> vm.isPresent() && copy.getKey().vm().equals(vm))
+                        .flatMap(copy -> samplesOf(copy.getValue(), wholeDay).stream());
+        return Stream.concat(samplesOf(seriesByVm.get(vm), wholeDay).stream(), copied)
+                .sorted(Comparator.comparingLong(LoadSample::at))
+                .toList();
+    }
+
+    private List<LoadSample> samplesOf(@Nullable Series series, boolean wholeDay) {
+        if (series == null || lastReading.isEmpty()) {
             return List.of();
         }
         long since =

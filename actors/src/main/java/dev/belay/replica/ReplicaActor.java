@@ -187,6 +187,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             case ReplicaCommand.CancelCopy(var replicaId) -> replicas.cancelDiskCopy(replicaId);
             case ReplicaCommand.InsertIsos(var replicaId, var drives) ->
                     replicas.insertIsos(replicaId, drives);
+            case ReplicaCommand.ReconnectNics(var replicaId, var nics) ->
+                    replicas.reconnectNics(replicaId, nics);
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
                     replicas.growDisks(replicaId, disks)
                             .thenRun(() ->

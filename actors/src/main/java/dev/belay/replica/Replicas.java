@@ -8,6 +8,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
@@ -90,6 +91,9 @@ public interface Replicas {
      * #guestProblem} reports failures.
      */
     void insertIsos(ReplicaId replica, List<CdromSpec> drives);
+
+    /** Moves the replica's NICs to these bridges and VLANs, in the background. It is idempotent. */
+    void reconnectNics(ReplicaId replica, List<NicSpec> nics);
 
     /**
      * Applies a lease grant to all replicas of the incarnation. They may run and send network

@@ -10,6 +10,7 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.OffsiteCopy;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
@@ -299,6 +300,31 @@ public final class ServerQueryHandler {
     }
 
     public record LoadResponse(List<LoadSample> samples) implements Response {}
+
+    /** Requests this server's copy of another server's own load history. */
+    public record GetCopiedLoad(ServerName server, boolean wholeDay, ActorRef<LoadResponse> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyTo.tell(
+                    new LoadResponse(
+                            context.inspector().loadHistory().copiedSamples(server, wholeDay)));
+        }
+    }
+
+    public record GetLatestLoad(ActorRef<LatestLoad> replyTo) implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyTo.tell(new LatestLoad(context.inspector().loadHistory().latestSamples()));
+        }
+    }
+
+    /** The samples by VM. The empty key stands for the server itself. */
+    public record LatestLoad(Map<Optional<VmName>, LoadSample> samples) implements Response {
+        public LatestLoad {
+            samples = Map.copyOf(samples);
+        }
+    }
 
     /**
      * Requests the information needed to decide whether a VM's disks on this server can be replaced

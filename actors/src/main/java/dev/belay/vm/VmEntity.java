@@ -263,7 +263,13 @@ public final class VmEntity
             }
             case ShutdownStep(var beganAt, var audit, var request) ->
                     environment.clusterShutdown().permits(beganAt, request.input())
-                            ? onMessage(state, new AuditedRequest(audit, request))
+                            ? onMessage(
+                                    state,
+                                    new AuditedRequest(
+                                            audit,
+                                            new Request(
+                                                    new VmInput.KeepHardware(request.input()),
+                                                    request.replyTo())))
                             : Effect()
                                     .none()
                                     .thenRun(() -> request.replyTo().tell(SHUTDOWN_STEP_NOT_DUE));
@@ -390,7 +396,7 @@ public final class VmEntity
         return input instanceof VmInput.Tick;
     }
 
-    /** Omits VM specifications and failover reports, because they are long. */
+    /** Omits failover reports, which are long, and specifications, which may contain passwords. */
     @Override
     protected String summarize(Object value) {
         return switch (value) {
@@ -398,6 +404,14 @@ public final class VmEntity
             case VmInput.Create _,
                     VmInput.CreateWithDisks _,
                     VmInput.ChangeSpec _,
+                    VmInput.ChangeOrDefer _,
+                    VmInput.Rename _,
+                    VmInput.Revert _,
+                    VmInput.UndoRevert _,
+                    VmInput.StartFromOutdatedCopy _,
+                    VmEvent.ChangeDeferred _,
+                    VmEvent.VmRenamed _,
+                    VmEvent.RevertRequested _,
                     VmEvent.VmCreated _,
                     VmEvent.SpecChanged _,
                     VmEvent.FailoverAdvanced _,

@@ -111,6 +111,7 @@ public final class ServerSideInvariants {
                                             assertThat(ReplicaPairing.peerOf(running.role()))
                                                     .contains(mirror));
                 }
+                case ReplicaCommand.ReconnectNics _ -> {}
                 case ReplicaCommand.InsertIsos(var replicaId, _) ->
                         assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                 case ReplicaCommand.ExemptFromLease(var replicaId, _) ->

@@ -6,6 +6,7 @@ import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.status.Concern;
+import dev.belay.model.VmName;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -62,5 +63,22 @@ class LoadHistoryTest {
         addReading(10, false, 99);
         assertThat(history.lowDiskSpaceWarning(ALPHA).orElseThrow().urgency())
                 .isEqualTo(Concern.Urgency.SOON);
+    }
+
+    @Test
+    void keepsCopiesOfAnotherServerOnceAndForOneDay() {
+        var sample = new LoadSample(NOW.getEpochSecond(), 50, 5, 1, 2, 3, 4, 500, 1000);
+        var latest = Map.of(Optional.<VmName>empty(), sample, Optional.of(WEB), sample);
+        addReading(0, false, 500);
+
+        history.addCopies(ALPHA, latest);
+        history.addCopies(ALPHA, latest);
+
+        assertThat(history.copiedSamples(ALPHA, false)).containsExactly(sample);
+        assertThat(history.samples(Optional.of(WEB), false)).containsExactly(sample);
+        assertThat(history.samples(Optional.empty(), false)).isEmpty();
+
+        addReading(86_410, false, 500);
+        assertThat(history.copiedSamples(ALPHA, true)).isEmpty();
     }
 }

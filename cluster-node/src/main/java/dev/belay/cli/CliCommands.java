@@ -3,6 +3,7 @@ package dev.belay.cli;
 import dev.belay.cli.access.AccountCommands;
 import dev.belay.cli.access.LoginCommand;
 import dev.belay.cli.access.LogoutCommand;
+import dev.belay.cli.apply.ApplyCommand;
 import dev.belay.cli.backup.BackupCommand;
 import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.cluster.ClusterCommand;
@@ -11,6 +12,7 @@ import dev.belay.cli.drill.DrillCommand;
 import dev.belay.cli.image.ImageCommand;
 import dev.belay.cli.server.ServerCommand;
 import dev.belay.cli.server.SpreadCommand;
+import dev.belay.cli.status.ActivityCommand;
 import dev.belay.cli.status.AlertCommand;
 import dev.belay.cli.status.EventsCommand;
 import dev.belay.cli.status.StatusCommands;
@@ -70,6 +72,8 @@ public final class CliCommands {
                 new ArmCommands.Arm(environment),
                 new EventsCommand(environment),
                 new TasksCommand(environment),
+                new ActivityCommand(environment),
+                new ApplyCommand(environment),
                 new SpreadCommand(environment),
                 new AccountCommands.UserCommand(environment),
                 new AccountCommands.TokenCommand(environment),
@@ -95,14 +99,17 @@ public final class CliCommands {
             args.set(
                     1, Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
         }
+        if (args.size() > 1 && args.subList(0, 2).equals(List.of("cluster", "status"))) {
+            args.removeFirst();
+        }
         for (int i = 0; i < args.size() && !args.contains("screenshot"); i++) {
             if (Set.of("-o", "--output").contains(args.get(i))
                     && i + 1 < args.size()
-                    && args.get(i + 1).equals("json")) {
-                args.remove(i + 1);
-                args.set(i, "--json");
-            } else if (Set.of("-ojson", "-o=json", "--output=json").contains(args.get(i))) {
-                args.set(i, "--json");
+                    && Set.of("json", "yaml").contains(args.get(i + 1))) {
+                var format = args.remove(i + 1);
+                args.set(i, "--" + format);
+            } else {
+                args.set(i, args.get(i).replaceFirst("^(?:-o=?|--output=)(json|yaml)$", "--$1"));
             }
         }
         return args.toArray(String[]::new);

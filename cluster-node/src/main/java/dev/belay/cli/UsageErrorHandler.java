@@ -4,6 +4,7 @@ import dev.belay.input.Spelling;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.TreeSet;
 import picocli.CommandLine;
 import picocli.CommandLine.IParameterExceptionHandler;
 import picocli.CommandLine.ParameterException;
@@ -29,8 +30,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
                     new Suggestion("vm", "ssh", "terminal <name>"),
                     new Suggestion("vm", "ps all", "list"),
                     new Suggestion("vm", "info get status describe inspect dominfo", "show <name>"),
-                    new Suggestion(
-                            "vm", "new add define import apply deploy launch", "create <file>"),
+                    new Suggestion("vm", "new add define import deploy launch", "create <file>"),
                     new Suggestion("vm", "run boot up poweron power-on resume", "start <name>"),
                     new Suggestion("vm", "shutdown halt down poweroff power-off", "stop <name>"),
                     new Suggestion("vm", "destroy kill terminate", "stop <name> --kill"),
@@ -40,8 +40,8 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
                             "vm", "set update modify reconfigure resize scale", "change <name>"),
                     new Suggestion(
                             "vm",
-                            "rename",
-                            "To rename a VM, recreate it with the same disks: belay vm stop <old> --wait; belay vm delete <old>; belay vm create <file> --with-disks-of <old>"),
+                            "apply",
+                            "To create or change VMs from files: belay apply -f <directory>"),
                     new Suggestion("vm", "history reports", "failovers <name>"),
                     new Suggestion("vm", "level ha replicate", "protect <name> --level <level>"),
                     new Suggestion("vm", "restart", "reboot <name>"),
@@ -107,7 +107,9 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
                                 : "Did you mean: %s %s".formatted(commandName, replacement))
                 .orElseGet(() ->
                         "Available commands: "
-                                + String.join(", ", commandLine.getSubcommands().keySet()));
+                                + String.join(
+                                        ", ",
+                                        new TreeSet<>(commandLine.getSubcommands().keySet())));
     }
 
     private static Optional<String> suggestionFor(CommandLine commandLine, String unknownCommand) {

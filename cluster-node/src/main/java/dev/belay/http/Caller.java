@@ -97,7 +97,11 @@ public record Caller(
     }
 
     public AuditRecord auditRecordForType(Class<?> requestType) {
-        return new AuditRecord(Instant.now(), name, address, authMethod, WireNames.of(requestType));
+        return auditRecordNamed(WireNames.of(requestType));
+    }
+
+    AuditRecord auditRecordNamed(String requestType) {
+        return new AuditRecord(Instant.now(), name, address, authMethod, requestType);
     }
 
     public boolean isAnonymousViewer() {

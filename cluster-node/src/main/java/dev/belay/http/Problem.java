@@ -33,6 +33,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         TOO_MANY_VMS(409, "VM limit reached"),
         NO_FAILOVER_CAPACITY(409, "Refused by the failover capacity policy"),
         CONFLICT(409, "Conflict with the current state"),
+        PRECONDITION_FAILED(412, "Changed by someone else"),
         MALFORMED_REQUEST(400, "Malformed request"),
         MALFORMED_BODY(400, "Malformed body"),
         INVALID_PARAMETER(400, "Invalid parameter"),

@@ -45,7 +45,7 @@ public final class Responses {
         return response(200, ContentTypes.TEXT_PLAIN_UTF8, text).addHeaders(List.of(headers));
     }
 
-    static HttpResponse yaml(String text) {
+    public static HttpResponse yaml(String text) {
         return response(200, YAML, text);
     }
 

@@ -1,7 +1,11 @@
 package dev.belay.http;
 
+import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.task.TaskRecord;
+import dev.belay.decision.task.TaskState;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ByteProgress;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -10,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKey;
@@ -31,19 +36,14 @@ public final class TaskRegistry {
             AttributeKey.create("materializer", Materializer.class);
 
     private static final int MAX_FINISHED_TASKS = 50;
+    private static final long IDS_PER_SECOND = 100_000;
     private static final int MAX_MESSAGE_LENGTH = 2000;
-
-    public enum State {
-        RUNNING,
-        DONE,
-        FAILED,
-        CANCELED
-    }
 
     /**
      * A long-running operation as the API shows it.
      *
      * @param operation the ID of the corresponding API operation
+     * @param user empty for a task that Belay started itself
      * @param message the task's warnings, or the reason why it failed
      */
     public record Task(
@@ -52,14 +52,39 @@ public final class TaskRegistry {
             String title,
             Optional<VmName> vm,
             Instant startedAt,
-            State state,
+            TaskState state,
             int percent,
             String message,
             Optional<Long> bytes,
             Optional<Long> totalBytes,
-            Optional<String> waitingFor) {
+            Optional<String> waitingFor,
+            ServerName node,
+            Optional<String> user) {
+        /** Converts another node's task. The cluster log has no details of its progress. */
+        public static Task of(TaskRecord task, Optional<String> waitingFor) {
+            return new Task(
+                    task.id(),
+                    task.operation(),
+                    task.title(),
+                    task.vm(),
+                    task.startedAt(),
+                    task.state(),
+                    task.percent(),
+                    task.message(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    waitingFor,
+                    task.node(),
+                    task.user());
+        }
+
+        public TaskRecord toRecord() {
+            return new TaskRecord(
+                    id, node, user, operation, title, vm, startedAt, state, percent, message);
+        }
+
         private Task withProgress(
-                State newState,
+                TaskState newState,
                 int newPercent,
                 Optional<String> extraMessage,
                 Optional<ProgressLine> progress) {
@@ -79,13 +104,33 @@ public final class TaskRegistry {
                     fullMessage.substring(0, Math.min(fullMessage.length(), MAX_MESSAGE_LENGTH)),
                     byteProgress.map(ByteProgress::doneBytes),
                     byteProgress.map(ByteProgress::totalBytes),
-                    progress.flatMap(ProgressLine::waitingFor));
+                    progress.flatMap(ProgressLine::waitingFor),
+                    node,
+                    user);
         }
     }
 
     private final Map<Long, Task> tasks = new LinkedHashMap<>();
     private final Map<Long, KillSwitch> killSwitches = new HashMap<>();
+    private final Map<Long, AuditRecord> auditRecords = new HashMap<>();
+    private final ServerName node;
     private long lastId;
+
+    public TaskRegistry(ServerName node) {
+        this.node = node;
+    }
+
+    public synchronized Optional<AuditRecord> auditRecordOf(long id) {
+        return Optional.ofNullable(auditRecords.get(id));
+    }
+
+    /** Records a change that has no event of its own, so that it appears in the activity log. */
+    public void recordDone(HttpRequest request, String title, Optional<VmName> vm) {
+        var _ =
+                track(request, title, vm, Source.single(ProgressLine.succeeded(Map.of())))
+                        .to(Sink.ignore())
+                        .run(materializer(request));
+    }
 
     /** Returns the running and the most recent finished tasks, newest first. */
     public synchronized List<Task> list() {
@@ -102,12 +147,7 @@ public final class TaskRegistry {
             String title,
             Optional<VmName> vm,
             Source<ProgressLine, ?> progressLines) {
-        var trackedLines =
-                track(
-                        RouteTable.findOperation(request).orElseThrow().id(),
-                        title,
-                        vm,
-                        progressLines);
+        var trackedLines = track(request, title, vm, progressLines);
         if (request.getHeader("Prefer")
                 .filter(header -> header.value().contains("respond-async"))
                 .isEmpty()) {
@@ -125,8 +165,33 @@ public final class TaskRegistry {
      * Wraps a progress stream. A task is registered when the stream starts, and is updated with
      * each progress line.
      */
+    private Source<ProgressLine, Task> track(
+            HttpRequest request,
+            String title,
+            Optional<VmName> vm,
+            Source<ProgressLine, ?> progressLines) {
+        var operationId = RouteTable.findOperation(request).orElseThrow().id();
+        var requestType = Character.toUpperCase(operationId.charAt(0)) + operationId.substring(1);
+        return track(
+                operationId,
+                Optional.of(Caller.of(request).auditRecordNamed(requestType)),
+                title,
+                vm,
+                progressLines);
+    }
+
+    /** Tracks a task that Belay has started itself. */
     public Source<ProgressLine, Task> track(
             String operationId,
+            String title,
+            Optional<VmName> vm,
+            Source<ProgressLine, ?> progressLines) {
+        return track(operationId, Optional.empty(), title, vm, progressLines);
+    }
+
+    private Source<ProgressLine, Task> track(
+            String operationId,
+            Optional<AuditRecord> audit,
             String title,
             Optional<VmName> vm,
             Source<ProgressLine, ?> progressLines) {
@@ -141,12 +206,15 @@ public final class TaskRegistry {
                                         title,
                                         vm,
                                         Instant.now().truncatedTo(ChronoUnit.SECONDS),
-                                        State.RUNNING,
+                                        TaskState.RUNNING,
                                         0,
                                         "",
                                         Optional.empty(),
                                         Optional.empty(),
-                                        Optional.empty()),
+                                        Optional.empty(),
+                                        node,
+                                        audit.map(AuditRecord::principal)),
+                                audit,
                                 killSwitch))
                 .map(line -> {
                     onProgress(id, line);
@@ -160,11 +228,21 @@ public final class TaskRegistry {
                 });
     }
 
+    /**
+     * IDs increase, and are unique in the cluster without any coordination: two nodes would have to
+     * choose the same random digits within one second.
+     */
     private synchronized long nextId() {
-        return ++lastId;
+        long candidate =
+                Instant.now().getEpochSecond() * IDS_PER_SECOND
+                        + ThreadLocalRandom.current().nextLong(IDS_PER_SECOND);
+        lastId = Math.max(lastId + 1, candidate);
+        return lastId;
     }
 
-    private synchronized Task register(Task task, KillSwitch killSwitch) {
+    private synchronized Task register(
+            Task task, Optional<AuditRecord> audit, KillSwitch killSwitch) {
+        audit.ifPresent(record -> auditRecords.put(task.id(), record));
         tasks.put(task.id(), task);
         killSwitches.put(task.id(), killSwitch);
         return task;
@@ -173,8 +251,8 @@ public final class TaskRegistry {
     private synchronized void onProgress(long id, ProgressLine progress) {
         var state =
                 progress.done()
-                        ? State.DONE
-                        : progress.error().isPresent() ? State.FAILED : State.RUNNING;
+                        ? TaskState.DONE
+                        : progress.error().isPresent() ? TaskState.FAILED : TaskState.RUNNING;
         int percent = progress.done() ? 100 : progress.percent();
         var message = progress.error().or(progress::warning);
         tasks.computeIfPresent(
@@ -186,10 +264,10 @@ public final class TaskRegistry {
         tasks.computeIfPresent(
                 id,
                 (_, task) ->
-                        task.state() != State.RUNNING
+                        task.state() != TaskState.RUNNING
                                 ? task
                                 : task.withProgress(
-                                        streamFailed ? State.FAILED : State.CANCELED,
+                                        streamFailed ? TaskState.FAILED : TaskState.CANCELED,
                                         task.percent(),
                                         Optional.of("Lost the connection to the server.")
                                                 .filter(_ -> streamFailed),
@@ -201,6 +279,7 @@ public final class TaskRegistry {
         finishedIds.stream()
                 .limit(Math.max(0, finishedIds.size() - MAX_FINISHED_TASKS))
                 .forEach(tasks::remove);
+        auditRecords.keySet().retainAll(tasks.keySet());
     }
 
     public synchronized void cancel(long id) {

@@ -42,7 +42,7 @@ public final class Amounts {
      * without a unit is in MiB. As in QEMU, units are binary, so {@code 2G}, {@code 2GB} and {@code
      * 2GiB} are equal.
      */
-    static Optional<BigDecimal> parseMebibytes(String text) {
+    public static Optional<BigDecimal> parseMebibytes(String text) {
         var matcher = SIZE.matcher(text.strip().toUpperCase(Locale.ROOT));
         if (text.length() > MAX_NUMBER_LENGTH || !matcher.matches()) {
             return parseInteger(text);

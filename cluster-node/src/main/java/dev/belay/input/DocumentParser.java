@@ -1,5 +1,6 @@
 package dev.belay.input;
 
+import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.core.json.JsonReadFeature;
@@ -36,6 +37,10 @@ public final class DocumentParser {
     }
 
     private DocumentParser() {}
+
+    static JsonFactory jsonFactory() {
+        return JSON.getFactory();
+    }
 
     /** Parses the text. The result has at least one document. */
     public static List<JsonNode> read(String text, Syntax syntax) throws UnreadableInputException {

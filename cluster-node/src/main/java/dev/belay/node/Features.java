@@ -10,6 +10,7 @@ import dev.belay.feature.access.AccessControl;
 import dev.belay.feature.access.AccessFeature;
 import dev.belay.feature.access.AccountCache;
 import dev.belay.feature.access.RemoteEndpoint;
+import dev.belay.feature.activity.ActivityFeature;
 import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.backup.BackupFeature;
@@ -27,6 +28,7 @@ import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.GuestHealthTask;
 import dev.belay.feature.vm.SharedDiskMonitor;
 import dev.belay.feature.vm.VmFeature;
+import dev.belay.feature.vm.VmRenamer;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;
@@ -113,7 +115,8 @@ final class Features {
                 new Feature(
                         VmFeature::resources,
                         GuestHealthTask.of(node),
-                        SharedDiskMonitor.createTask(node)));
+                        SharedDiskMonitor.createTask(node),
+                        VmRenamer.createTask(node)));
         var stagingArea =
                 dependencies
                         .bulkQueue()
@@ -122,6 +125,7 @@ final class Features {
         addAndStart(AdoptionFeature.of(node, stagingArea));
         addAndStart(ServerFeature.of(node));
         addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
+        addAndStart(ActivityFeature.of(node, dependencies.feed()));
         addAndStart(DrillFeature.of(node, dependencies.drills()));
         addAndStart(BackupFeature.of(node));
         addAndStart(ShutdownFeature.of(node));

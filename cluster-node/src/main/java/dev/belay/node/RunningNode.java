@@ -598,7 +598,7 @@ public final class RunningNode {
                         beacons,
                         serverServices.map(services -> services.hypervisor().inspector()),
                         statusSources,
-                        new TaskRegistry());
+                        new TaskRegistry(settings.self().name()));
         Consumer<Boolean> accountsListener =
                 hasAccounts -> {
                     boolean isApiOpenToAll =

@@ -140,8 +140,8 @@ final class QemuPairOperations implements PairOperations {
             throws IOException {
         var replica = mirror.replica();
         if (purpose == PairPurpose.MIGRATION) {
-            // The VM's ISOs may have changed since the mirror was created.
-            var spec = replica.spec().withCdroms(currentSpec.cdroms());
+            // The VM's ISOs, bridges and VLANs may have changed since the mirror was created.
+            var spec = replica.spec().withCdroms(currentSpec.cdroms()).withNics(currentSpec.nics());
             context.specCheck().requireRunnable(context.diskCopies().withoutUnneededImages(spec));
             replica.saveManifest(replica.manifest().withSpec(spec));
             mirror.setSecondaryAddress(

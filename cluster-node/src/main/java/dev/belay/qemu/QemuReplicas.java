@@ -8,10 +8,13 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.mirror.DiskResize;
 import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -162,6 +165,36 @@ final class QemuReplicas implements Replicas {
                 .filter(_ -> !pairs.isLockstepMember(replicaId))
                 .ifPresent(replica ->
                         replica.cdDrives().reconcile(context.images().paths().resolve(cdroms)));
+    }
+
+    @Override
+    public void reconnectNics(ReplicaId replicaId, List<NicSpec> nics) {
+        if (findWithOtherNics(replicaId, nics).isPresent()) {
+            var _ =
+                    context.workQueue()
+                            .submitVoid(
+                                    "reconnect the NICs of " + replicaId,
+                                    replicaId.vm(),
+                                    () -> reconnectNicsNow(replicaId, nics));
+        }
+    }
+
+    private Optional<Replica> findWithOtherNics(ReplicaId replicaId, List<NicSpec> nics) {
+        return context.replicas()
+                .find(replicaId)
+                .filter(replica -> replica.isRunning() && !replica.spec().nics().equals(nics));
+    }
+
+    private void reconnectNicsNow(ReplicaId replicaId, List<NicSpec> nics) throws IOException {
+        var replica = findWithOtherNics(replicaId, nics).orElse(null);
+        if (replica == null) {
+            return;
+        }
+        replica.reconnectNics(nics);
+        // In lockstep, an announcement would come from only one of the two instances.
+        if (!pairs.isLockstepMember(replicaId) && replica.spec().adopted().isEmpty()) {
+            Takeover.announceGuest(new PairQmp(replicaId, replica::qmp), nics.size());
+        }
     }
 
     @Override

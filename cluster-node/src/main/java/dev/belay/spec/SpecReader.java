@@ -63,7 +63,7 @@ public final class SpecReader {
     private static final int MAX_SHUTDOWN_SECONDS = 24 * 60 * 60;
     public static final String PATH_FORMAT_DESCRIPTION =
             "an absolute path on the server, like /srv/vms/web.qcow2";
-    static final Pattern DEVICE_NAME_PATTERN = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
+    public static final Pattern DEVICE_NAME_PATTERN = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
     public static final Pattern BRIDGE_NAME_PATTERN =
             Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
 

@@ -67,20 +67,24 @@ paths:
       tags: [VMs]
       operationId: changeNamedVm
       x-role: operator
-      summary: Update the VM named in the specification. Guest-visible changes require a stopped VM
+      summary: Update the VM named in the specification. Changes that need a restart become pending
       parameters:
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Specification'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Specification'}}
       responses:
+        '200': {description: The result of a dry run, content: {application/json: {schema: {$ref: '#/components/schemas/ChangePreview'}}}}
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Unprocessable'}
@@ -94,7 +98,7 @@ paths:
       x-role: viewer
       summary: Get a VM's state from its coordinator
       responses:
-        '200': {description: The VM. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '200': {description: The VM. The ETag header is for If-Match. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -104,20 +108,24 @@ paths:
       tags: [VMs]
       operationId: changeVm
       x-role: operator
-      summary: Replace a VM's specification. Guest-visible changes require a stopped VM
+      summary: Replace a VM's specification. Changes that need a restart become pending
       parameters:
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Specification'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Specification'}}
       responses:
+        '200': {description: The result of a dry run, content: {application/json: {schema: {$ref: '#/components/schemas/ChangePreview'}}}}
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Unprocessable'}
@@ -130,17 +138,21 @@ paths:
       summary: Update individual settings of a VM
       parameters:
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Adjustment'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Adjustment'}}
       responses:
+        '200': {description: The result of a dry run, content: {application/json: {schema: {$ref: '#/components/schemas/ChangePreview'}}}}
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Unprocessable'}
@@ -161,6 +173,59 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/specification:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: showSpecification
+      x-role: viewer
+      summary: Get a VM's specification as YAML, with any pending changes
+      responses:
+        '200': {description: The specification. The ETag header is for If-Match, content: {application/yaml: {schema: {type: string}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /vms/{name}/pending:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    delete:
+      tags: [VMs]
+      operationId: discardPendingChanges
+      x-role: operator
+      summary: Discard the changes that wait for the next start
+      responses:
+        '202': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /vms/{name}/rename:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: renameVm
+      x-role: operator
+      summary: Rename a stopped VM
+      description: >-
+        The VM keeps its disks, hardware and backup schedule. Its backups and snapshots stay under the old name, like those of a deleted VM.
+      parameters:
+        - {name: to, in: query, description: 'The new name', required: true, schema: {$ref: '#/components/schemas/VmName'}}
+      responses:
+        '200': {description: The VM under its new name, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
   /vms/{name}/start:
     parameters: [{$ref: '#/components/parameters/vm'}]
     post:
@@ -275,7 +340,7 @@ paths:
       summary: Live-migrate a VM
       description: 'The guest keeps running. The request returns immediately, and the migration is over when movingTo is null again. It waits for a running backup, snapshot or verification.'
       parameters:
-        - {name: to, in: query, description: The target server, required: true, schema: {type: string}}
+        - {name: to, in: query, description: The target server. Defaults to the best one, schema: {type: string}}
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
@@ -358,7 +423,7 @@ paths:
         the connection cancels the backup and removes its partial files. A backup contains an image of each disk, the
         specification in vm.json, and its origin and checksums in backup.json.
       parameters:
-        - {name: to, in: query, required: true, description: An existing directory on the VM's servers. The backup is created in a new subdirectory, schema: {type: string}}
+        - {name: to, in: query, description: An existing directory on the VM's servers. The backup is created in a new subdirectory. Defaults to that of the VM's schedule or job, schema: {type: string}}
         - {name: keep, in: query, description: 'Number of backups to keep for this cluster, VM and series. Defaults to all', schema: {type: integer, format: int32, minimum: 1, maximum: 10000}}
         - {name: series, in: query, description: Backup series. Retention applies to each series separately. The names daily and snapshot are reserved, schema: {type: string, default: manual, pattern: '^[a-z0-9-]{1,40}$'}}
         - {name: full, in: query, description: Begin a new chain instead of saving only the changes, schema: {type: boolean, default: false}}
@@ -478,16 +543,20 @@ paths:
       summary: Add or replace a backup target
       description: >-
         The jobs of a changed target run at once.
+      parameters:
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/BackupTargetSettings'}}
           application/yaml: {schema: {$ref: '#/components/schemas/BackupTargetSettings'}}
       responses:
-        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupTarget'}}}}}
+        '200': {description: 'The whole list, or the result of a dry run', content: {application/json: {schema: {oneOf: [{type: array, items: {$ref: '#/components/schemas/BackupTarget'}}, {$ref: '#/components/schemas/ChangePreview'}]}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Unprocessable'}
@@ -525,16 +594,20 @@ paths:
       summary: Add or replace a backup job
       description: >-
         A new or changed job runs at once. Requires the operator role for all VMs.
+      parameters:
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/BackupJobSettings'}}
           application/yaml: {schema: {$ref: '#/components/schemas/BackupJobSettings'}}
       responses:
-        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '200': {description: 'The whole list, or the result of a dry run', content: {application/json: {schema: {oneOf: [{type: array, items: {$ref: '#/components/schemas/BackupJob'}}, {$ref: '#/components/schemas/ChangePreview'}]}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Unprocessable'}
@@ -1493,6 +1566,7 @@ paths:
         - {name: max, in: query, description: Maximum number of events, schema: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 100}}
         - {name: name, in: query, description: Only events for the VM or server with this name, schema: {type: string}}
         - {name: by, in: query, description: Only requests by this user or token (events of type Asked), schema: {type: string}}
+        - {name: since, in: query, description: 'Only events from this time on', schema: {type: string, format: date-time}}
       responses:
         '200': {description: One page. Continue with from=next, content: {application/json: {schema: {$ref: '#/components/schemas/Events'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1510,6 +1584,7 @@ paths:
         - {name: name, in: query, description: Only events for the VM or server with this name, schema: {type: string}}
         - {name: by, in: query, description: Only requests by this user or token (events of type Asked), schema: {type: string}}
         - {name: Last-Event-ID, in: header, description: The last ID received. Overrides from, schema: {type: integer, format: int64}}
+        - {name: since, in: query, description: 'Only events from this time on', schema: {type: string, format: date-time}}
       responses:
         '200': {description: Events as they happen, content: {text/event-stream: {schema: {type: string}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1832,12 +1907,91 @@ paths:
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Unprocessable'}
         default: {$ref: '#/components/responses/Failure'}
+  /activity:
+    get:
+      tags: [cluster]
+      operationId: listActivity
+      x-role: viewer
+      summary: List operations with their users and results, newest first
+      description: >-
+        Covers the last 20,000 operations. Only admins see those on accounts.
+      parameters:
+        - {name: name, in: query, description: 'Only this VM or server', schema: {type: string}}
+        - {name: by, in: query, description: 'Only this user or token, or Belay', schema: {type: string}}
+        - {name: text, in: query, description: 'Only entries that contain this text', schema: {type: string}}
+        - {name: before, in: query, description: 'Only entries with a lower id', schema: {type: integer, format: int64}}
+        - {name: max, in: query, description: 'The size of the page', schema: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 50}}
+      responses:
+        '200': {description: A page of entries, content: {application/json: {schema: {$ref: '#/components/schemas/ActivityPage'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /load:
+    get:
+      tags: [cluster]
+      operationId: listLatestLoad
+      x-role: viewer
+      summary: Get the latest load sample of each server and running VM
+      responses:
+        '200': {description: The samples by name. Empty until an update from 0.3.0 is final, content: {application/json: {schema: {$ref: '#/components/schemas/LatestLoad'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /backups/latest:
+    get:
+      tags: [VMs]
+      operationId: listLatestBackups
+      x-role: viewer
+      summary: Get the time of each VM's newest backup
+      responses:
+        '200': {description: The times by VM name. VMs without a backup are omitted, content: {application/json: {schema: {type: object, additionalProperties: {type: string, format: date-time}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /session/ticket:
+    get:
+      tags: [access]
+      operationId: showTicket
+      x-role: viewer
+      summary: Get the ticket that moves the cookie's session to another node
+      responses:
+        '200': {description: The ticket. It is null unless the cookie comes from a login with a password, content: {application/json: {schema: {type: object, required: [ticket], properties: {ticket: {type: string, nullable: true}}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /session/move:
+    post:
+      tags: [access]
+      operationId: moveSession
+      x-role: anybody
+      summary: Continue a session on this node
+      description: >-
+        The old token and the ticket stop working. The session keeps its expiry.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [ticket], properties: {ticket: {type: string}}}}}
+      responses:
+        '200': {description: Set-Cookie contains the new session token, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
   /tasks:
     get:
       tags: [cluster]
       operationId: listTasks
       x-role: viewer
-      summary: List the long operations that were started through this node
+      summary: List the long operations of all nodes
       responses:
         '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Task'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1896,6 +2050,8 @@ components:
   parameters:
     vm: {name: name, in: path, required: true, description: The VM name, schema: {$ref: '#/components/schemas/VmName'}}
     storage: {name: storage, in: query, description: 'Where the new disks go, as [DISK=]LOCATION separated by commas. LOCATION is mirrored, a directory on shared storage, rbd:POOL, or a blank LUN as lun:WWID. By default, a disk goes beside the shared disk of the same name that the original VM has, or is mirrored. Requires the operator role for all VMs', schema: {type: string, maxLength: 4096}}
+    previewOnly: {name: dryRun, in: query, description: 'Check the change and describe it, without making it', schema: {type: boolean, default: false}}
+    ifMatch: {name: If-Match, in: header, description: 'Make the change only if the settings still have this ETag, which a dry run also returns', schema: {type: string}}
     account: {name: name, in: path, required: true, description: The user or token name, schema: {type: string}}
     server: {name: name, in: path, required: true, description: The node name, schema: {type: string}}
     image: {name: name, in: path, required: true, description: The image name, schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,59}$'}}
@@ -1914,6 +2070,9 @@ components:
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Conflict:
       description: 'Problem types: name-taken, too-many-vms, no-failover-capacity, conflict'
+      content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
+    PreconditionFailed:
+      description: 'Problem type: precondition-failed'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     NoWebSocket:
       description: 'Problem type: upgrade-required. This endpoint requires a WebSocket'
@@ -2256,7 +2415,7 @@ components:
         why: {type: string}
     Task:
       type: object
-      required: [id, operation, title, vm, startedAt, state, percent, message, bytes, totalBytes, waitingFor]
+      required: [id, operation, title, vm, startedAt, state, percent, message, bytes, totalBytes, waitingFor, node, user]
       properties:
         id: {type: integer, format: int64}
         operation: {type: string, description: The operationId of the request that starts such a task}
@@ -2269,6 +2428,52 @@ components:
         bytes: {type: integer, format: int64, nullable: true, description: Completed in the current phase}
         totalBytes: {type: integer, format: int64, nullable: true, description: The size of the current phase}
         waitingFor: {type: string, nullable: true, description: The work that must finish first}
+        node: {type: string, description: The node that runs the task. Only that node shows bytes and totalBytes}
+        user: {type: string, nullable: true, description: Null if Belay started the task}
+
+    ActivityPage:
+      type: object
+      required: [entries, complete]
+      properties:
+        entries: {type: array, items: {$ref: '#/components/schemas/Activity'}}
+        complete: {type: boolean, description: False while the node is still reading a long cluster log. Ask again}
+
+    Activity:
+      type: object
+      required: [id, at, user, subject, name, text, result, detail]
+      properties:
+        id: {type: integer, format: int64}
+        at: {type: string, format: date-time}
+        user: {type: string, nullable: true, description: Null if Belay acted by itself}
+        subject: {type: string, enum: [VM, SERVER, CLUSTER, ACCOUNT]}
+        name: {type: string, description: 'The VM or server, or empty'}
+        text: {type: string, description: One sentence for people. Its wording may change}
+        result: {type: string, enum: [RUNNING, DONE, FAILED, CANCELED]}
+        detail: {type: string}
+
+    LatestLoad:
+      type: object
+      required: [servers, vms]
+      properties:
+        servers: {type: object, additionalProperties: {$ref: '#/components/schemas/Load'}}
+        vms: {type: object, additionalProperties: {$ref: '#/components/schemas/Load'}}
+
+    FieldChange:
+      type: object
+      required: [field, from, to]
+      properties:
+        field: {type: string, description: 'A path such as disks[root].sizeMiB. NICs are named by MAC address'}
+        from: {type: string, nullable: true, description: 'For display. Null if the field was not set'}
+        to: {type: string, nullable: true, description: 'For display. Null if the field is removed'}
+
+    ChangePreview:
+      type: object
+      required: [etag, changes, pending, warnings]
+      properties:
+        etag: {type: string, description: The value for If-Match}
+        changes: {type: array, items: {$ref: '#/components/schemas/FieldChange'}}
+        pending: {type: array, items: {type: string}, description: The fields that would wait for the next start}
+        warnings: {type: array, items: {type: string}}
     TaskStep:
       type: object
       required: [done]
@@ -2364,7 +2569,7 @@ components:
       type: object
       description: Omitted fields are left unchanged.
       properties:
-        bootOrder: {type: array, items: {type: string}, description: 'Names of disks and CD drives. The VM must be stopped'}
+        bootOrder: {type: array, items: {type: string}, description: Names of disks and CD drives}
         cpus: {type: integer, format: int32, minimum: 1, maximum: 64}
         memoryMiB: {$ref: '#/components/schemas/Size'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: Can be changed while the VM is running}
@@ -2382,6 +2587,18 @@ components:
             properties:
               name: {type: string}
               sizeMiB: {$ref: '#/components/schemas/Size'}
+              add: {type: boolean, default: false, description: Add an empty mirrored disk with this name}
+        guestAgent: {type: boolean}
+        nics:
+          type: array
+          description: New bridges and VLANs, which apply while the VM is running
+          items:
+            type: object
+            required: [number, bridge]
+            properties:
+              number: {type: integer, format: int32, minimum: 1, maximum: 4, description: The position of the NIC. The next free one adds a NIC}
+              bridge: {type: string}
+              vlan: {type: integer, format: int32, minimum: 1, maximum: 4094, description: Omit it for untagged traffic}
     Confirmation:
       type: object
       required: [confirm]
@@ -2472,6 +2689,7 @@ components:
         disks: {type: array, items: {$ref: '#/components/schemas/Disk'}}
         nics: {type: array, items: {$ref: '#/components/schemas/Nic'}}
         warnings: {type: array, items: {type: string}, description: 'Problems and side effects of the request, such as an address conflict or an aborted snapshot. Always empty in the response to a GET'}
+        pending: {type: array, items: {$ref: '#/components/schemas/FieldChange'}, description: 'Present only if changes wait for the next start. The other fields already include them'}
     CloudInit:
       type: object
       nullable: true
@@ -2688,7 +2906,7 @@ components:
         lately: {type: array, items: {$ref: '#/components/schemas/Passage'}, description: 'Recent failovers and migrations of all VMs, newest first'}
     NodeLine:
       type: object
-      required: [name, role, state, api, memoryMiB, freeMiB, vms, ifItDies]
+      required: [name, role, state, api, memoryMiB, freeMiB, vms, ifItDies, voter, reachable]
       properties:
         name: {type: string}
         role: {type: string, enum: [server, witness]}
@@ -2698,9 +2916,11 @@ components:
         freeMiB: {type: integer, format: int32, nullable: true}
         vms: {type: integer, format: int32, description: Number of running VMs}
         ifItDies: {type: string, nullable: true, description: 'A short prediction of what happens if this server fails. Null for witnesses, for unreachable servers, and in clusters with more than eight servers'}
+        voter: {type: boolean, description: Whether the node counts toward quorum}
+        reachable: {type: boolean}
     VmLine:
       type: object
-      required: [name, level, condition, primary, secondary, lockstep, percent, tags]
+      required: [name, level, condition, primary, secondary, lockstep, percent, tags, address, cpus, memoryMiB, guestAgent, pending]
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM]}
@@ -2710,6 +2930,11 @@ components:
         lockstep: {type: boolean, description: Whether the VM is in lockstep}
         percent: {type: integer, format: int32, nullable: true, description: 'Sync progress, or null if the VM is not syncing'}
         tags: {type: array, items: {type: string}}
+        address: {type: string, nullable: true, description: The first address in the specification}
+        cpus: {type: integer, format: int32}
+        memoryMiB: {type: integer, format: int32}
+        guestAgent: {type: boolean}
+        pending: {type: boolean, description: Whether changes wait for the next start}
     Passage:
       type: object
       description: 'A failover, migration or local restart of one VM'

@@ -832,7 +832,7 @@ class CliTest {
                 "vm reset web | belay vm reboot <name> --kill",
                 "vm relocate web | belay vm move <name> <server>",
                 "vm evacuate web | belay server maintenance <server>",
-                "vm rename web shop | --with-disks-of <old>",
+                "vm apply web.yaml | belay apply -f",
                 "vm strat web | Did you mean: belay vm start",
                 "vm frobnicate | Available commands: ",
                 "server drain alpha | Did you mean: belay server maintenance <name>",

@@ -63,6 +63,8 @@ import dev.belay.feature.access.AccessControl;
 import dev.belay.feature.access.AccessFeature;
 import dev.belay.feature.access.AccountStore;
 import dev.belay.feature.access.TokenSessions;
+import dev.belay.feature.activity.ActivityFeature;
+import dev.belay.feature.activity.ActivityLog;
 import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.DeliveryResult;
@@ -98,6 +100,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.persistence.raft.codec.Query;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
@@ -152,7 +155,7 @@ public final class FakeCluster
             new ServerQueryHandler.StorageStatusResponse(false, Optional.empty());
     public volatile boolean respondsToStorageQueries = true;
     public final LoadHistory loadHistory = new LoadHistory();
-    private final TaskRegistry tasks = new TaskRegistry();
+    public final TaskRegistry tasks = new TaskRegistry(ALPHA);
 
     /** Receives the file path of each added image. */
     public volatile Consumer<String> onImageAdded = _ -> {};
@@ -164,6 +167,7 @@ public final class FakeCluster
     public static final Instant START_TIME = Instant.parse("2026-11-01T12:00:00Z");
 
     private final Map<String, VmState> vms = new TreeMap<>();
+    public volatile boolean storesAuditRecords;
     public final FakeFeed feed = new FakeFeed();
     public final List<VmInput.Request> vmRequests = new CopyOnWriteArrayList<>();
 
@@ -270,7 +274,7 @@ public final class FakeCluster
             events.forEach(event ->
                     backupHistory.apply(
                             new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
-            if (isAccessRequest) {
+            if (isAccessRequest || storesAuditRecords) {
                 Stream.concat(audit.stream(), events.stream())
                         .forEach(event -> feed.append(singleton.persistenceId(), event));
             }
@@ -359,6 +363,13 @@ public final class FakeCluster
         }
         if (vm.value().equals(rejectedVm)) {
             return CompletableFuture.completedFuture(Reply.conflict("The request was rejected"));
+        }
+        if (storesAuditRecords
+                && VmStateMachine.decide(
+                                state(vm), new VmDecisionContext(now, "gamma", view()), request)
+                        instanceof Accepted<?, ?>(var events, _)
+                && !events.isEmpty()) {
+            feed.append("vm|" + vm, audit);
         }
         var reply = deliver(vm, request);
         return repliesToDrop.getAndUpdate(remaining -> Math.max(0, remaining - 1)) > 0
@@ -470,6 +481,7 @@ public final class FakeCluster
                     deliver(vm, new VmInput.SoloStarted(winner, loser, List.of()));
             case VmAction.BorrowDisks _,
                     VmAction.SetIsos _,
+                    VmAction.ReconnectNics _,
                     VmAction.GrowDisks _,
                     VmAction.CheckDiskJob _,
                     VmAction.Release _,
@@ -946,6 +958,7 @@ public final class FakeCluster
                         VmFeature.resources(api),
                         ServerFeature.resources(api, this::readmit),
                         StatusFeature.resources(api, feed, localMetrics),
+                        ActivityFeature.resources(api, new ActivityLog(feed)),
                         AccessFeature.resources(api, this),
                         BackupFeature.resources(
                                 api,

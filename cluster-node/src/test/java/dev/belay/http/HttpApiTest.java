@@ -84,7 +84,7 @@ class HttpApiTest {
         var expectedFields = new HashSet<>(SpecFields.fieldNames());
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
-                .filter(name -> !name.equals("spec"))
+                .filter(name -> !name.equals("spec") && !name.equals("pending"))
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))
                 .containsExactlyInAnyOrderElementsOf(expectedFields)

@@ -18,6 +18,7 @@ import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.feature.access.AccessResource;
 import dev.belay.feature.access.SessionResource;
+import dev.belay.feature.activity.Activity;
 import dev.belay.feature.backup.BackupCatalog;
 import dev.belay.feature.backup.BackupInventoryResource;
 import dev.belay.feature.backup.BackupJobResource;
@@ -49,6 +50,8 @@ import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
+import dev.belay.spec.ChangePreview;
+import dev.belay.spec.FieldChange;
 import dev.belay.spec.SpecFields;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -179,6 +182,9 @@ class OpenApiTest {
                 Arguments.of("Backup", BackupCatalog.BackupView.class),
                 Arguments.of("Load", LoadSample.class),
                 Arguments.of("Task", TaskRegistry.Task.class),
+                Arguments.of("Activity", Activity.class),
+                Arguments.of("FieldChange", FieldChange.class),
+                Arguments.of("ChangePreview", ChangePreview.class),
                 Arguments.of("Nic", NicSpec.class),
                 Arguments.of("Lockstep", LockstepStatistics.class),
                 Arguments.of("Failover", FailoverView.class),
@@ -251,7 +257,8 @@ class OpenApiTest {
         var spec = SpecFields.toJson(VmSpec.of(new VmName("web"), 64));
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
-                        .filter(component -> !WireNames.of(component).equals("spec"))
+                        .filter(component ->
+                                !List.of("spec", "pending").contains(WireNames.of(component)))
                         .toList();
 
         assertThat(Stream.of(VmView.class.getRecordComponents()).map(WireNames::of))
@@ -263,7 +270,7 @@ class OpenApiTest {
         // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending"
                                 .split(" ")));
         assertThat(propertyNames("VM")).containsExactlyInAnyOrderElementsOf(fieldNames);
         for (var component : statusComponents) {

@@ -16,6 +16,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
@@ -250,6 +251,9 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
 
     @Override
     public void insertIsos(ReplicaId replicaId, List<CdromSpec> drives) {}
+
+    @Override
+    public void reconnectNics(ReplicaId replicaId, List<NicSpec> nics) {}
 
     @Override
     public void extendDeadline(Incarnation incarnation, long deadline) {}

@@ -41,6 +41,9 @@ public sealed interface AccessInput {
 
     record LogOut(@WireName("word") SecretHash sessionHash) implements AccessInput {}
 
+    /** Gives a session a new secret, for a browser that continues on another node. */
+    record MoveLogin(SecretHash oldHash, SecretHash newHash) implements AccessInput {}
+
     record IssueToken(
             String name,
             @WireName("may") Permissions permissions,

@@ -98,6 +98,7 @@ public final class AccessStateMachine {
                             .findFirst()
                             .map(user -> accepted(new LoggedOut(at, user.name(), sessionHash)))
                             .orElseGet(() -> new Ignored<>("no such session"));
+            case AccessInput.MoveLogin move -> moveLogin(accounts, at, move);
             case AccessInput.ResetPassword(var name, var invitationHash) ->
                     accounts.user(name)
                             .map(user ->
@@ -142,6 +143,25 @@ public final class AccessStateMachine {
                                                 at, change.name(), change.newPasswordHash())),
                                 logouts)
                         .toArray(AccessEvent[]::new));
+    }
+
+    /** The session keeps its expiry, so that moving cannot prolong it. */
+    private static Decision<AccessEvent, Void> moveLogin(
+            Accounts accounts, Instant at, AccessInput.MoveLogin move) {
+        for (var user : accounts.users()) {
+            for (var session : user.sessions()) {
+                if (session.secretHash().equals(move.oldHash()) && session.isValid(at)) {
+                    return accepted(
+                            new LoggedOut(at, user.name(), move.oldHash()),
+                            new LoggedIn(
+                                    at,
+                                    user.name(),
+                                    new Credential(
+                                            session.name(), move.newHash(), session.expiresAt())));
+                }
+            }
+        }
+        return rejected(Reason.CONFLICT, "The session has ended or was already moved");
     }
 
     private static boolean containsSession(List<Credential> sessions, SecretHash sessionHash) {

@@ -32,6 +32,14 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
 
     public record SetBackupJob(ScheduledJob job) implements Input {}
 
+    /** Sets the job only if it still has the expected settings, or still does not exist. */
+    public record ReplaceBackupJob(Optional<ScheduledJob> expected, ScheduledJob job)
+            implements Input {}
+
+    /** Sets the target only if it still has the expected settings, or still does not exist. */
+    public record ReplaceBackupTarget(Optional<NamedTarget> expected, NamedTarget target)
+            implements Input {}
+
     public record RemoveBackupJob(String name) implements Input {}
 
     public record RunBackupJob(String name) implements Input {}
@@ -72,6 +80,14 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
 
     public Decision<Event, Void> decide(Instant at, Input input) {
         return switch (input) {
+            case ReplaceBackupJob(var expected, var job) ->
+                    findJob(job.name()).equals(expected)
+                            ? decide(at, new SetBackupJob(job))
+                            : changedMeanwhile(job.name());
+            case ReplaceBackupTarget(var expected, var target) ->
+                    findTarget(target.name()).equals(expected)
+                            ? decide(at, new SetBackupTarget(target))
+                            : changedMeanwhile(target.name());
             case SetBackupTarget(var target) when targets.contains(target) ->
                     new Decision.Ignored<>("no change");
             case SetBackupTarget(var target)
@@ -110,6 +126,11 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
         return findTarget(name).isEmpty()
                 ? Decision.conflict(unknown("target", name))
                 : Decision.accepted(new BackupTargetRemoved(at, name));
+    }
+
+    private static Decision<Event, Void> changedMeanwhile(String name) {
+        return Decision.conflict(
+                "'%s' was just changed by someone else. Review it and try again".formatted(name));
     }
 
     private static String unknown(String kind, String name) {

@@ -13,9 +13,10 @@ public final class ImageDependents {
 
     public static List<VmName> of(ClusterImage image, Collection<Present> vms) {
         return vms.stream()
-                .map(state -> state.spec())
+                .flatMap(state -> state.vm().specs())
                 .filter(spec -> spec.files().anyMatch(image.reference()::equals))
                 .map(VmSpec::name)
+                .distinct()
                 .toList();
     }
 }

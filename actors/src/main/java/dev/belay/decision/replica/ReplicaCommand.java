@@ -9,6 +9,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 
@@ -67,6 +68,12 @@ public sealed interface ReplicaCommand {
     record InsertIsos(ReplicaId replicaId, List<CdromSpec> drives) implements ReplicaCommand {
         public InsertIsos {
             drives = List.copyOf(drives);
+        }
+    }
+
+    record ReconnectNics(ReplicaId replicaId, List<NicSpec> nics) implements ReplicaCommand {
+        public ReconnectNics {
+            nics = List.copyOf(nics);
         }
     }
 

@@ -211,6 +211,14 @@ public final class ReplicaStateMachine {
                                     Transition.of(
                                             state,
                                             new ReplicaCommand.InsertIsos(replicaId, drives)));
+            case VmAction.ReconnectNics(_, var nics) ->
+                    ifRunning(
+                            state,
+                            replicaId,
+                            _ ->
+                                    Transition.of(
+                                            state,
+                                            new ReplicaCommand.ReconnectNics(replicaId, nics)));
             // With the relay, a secondary can take over at any time.
             case VmAction.ForceCheckpoint(_, var secondary, var userRequested) ->
                     Transition.of(

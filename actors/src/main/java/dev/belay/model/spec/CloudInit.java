@@ -33,4 +33,15 @@ public record CloudInit(
                 userData,
                 instanceId.or(() -> Optional.of(originalName.value())));
     }
+
+    /**
+     * Keeps an instance ID that a rename has set, so that a later change does not repeat the setup.
+     */
+    public CloudInit withDefaultInstanceIdOf(Optional<CloudInit> previous) {
+        return new CloudInit(
+                hostname,
+                sshKeys,
+                userData,
+                instanceId.or(() -> previous.flatMap(CloudInit::instanceId)));
+    }
 }

@@ -40,6 +40,14 @@ public record NicSpec(
         return new NicSpec(bridge, mac, newAddress, model, vhost, vlan, ipv6);
     }
 
+    public NicSpec withConnection(String newBridge, Optional<Integer> newVlan) {
+        return new NicSpec(newBridge, mac, address, model, vhost, newVlan, ipv6);
+    }
+
+    public boolean hasConnectionOf(NicSpec other) {
+        return bridge.equals(other.bridge) && vlan.equals(other.vlan);
+    }
+
     public NicSpec withMac(String newMac) {
         return new NicSpec(bridge, newMac, address, model, vhost, vlan, ipv6);
     }

@@ -254,7 +254,16 @@ public final class ApiClient implements AutoCloseable {
         return new LoginResult(body, sessionToken);
     }
 
-    public record Content(String type, byte[] bytes) {
+    /** A request body. With {@code ifMatch}, it applies only to that version of the resource. */
+    public record Content(String type, byte[] bytes, Optional<String> ifMatch) {
+        public Content(String type, byte[] bytes) {
+            this(type, bytes, Optional.empty());
+        }
+
+        public Content onlyIfMatching(String etag) {
+            return new Content(type, bytes, Optional.of(etag));
+        }
+
         public static Content json(JsonNode body) {
             return new Content("application/json", body.toString().getBytes(UTF_8));
         }
@@ -469,6 +478,7 @@ public final class ApiClient implements AutoCloseable {
             request.timeout(timeout);
         }
         content.ifPresent(body -> request.header("Content-Type", body.type()));
+        content.flatMap(Content::ifMatch).ifPresent(etag -> request.header("If-Match", etag));
         token.ifPresent(secret -> request.header("Authorization", "Bearer " + secret));
         return request.build();
     }

@@ -2,6 +2,7 @@ package dev.belay.cli.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import dev.belay.model.FieldError;
 import java.util.List;
 
 /** Thrown when a command fails. The user sees the message, followed by a hint on what to do. */
@@ -33,6 +34,15 @@ public final class CliException extends RuntimeException {
 
     public List<String> invalidFields() {
         return problemDetails.path("faults").findValuesAsText("field");
+    }
+
+    public List<FieldError> faults() {
+        return problemDetails
+                .path("faults")
+                .valueStream()
+                .map(fault ->
+                        new FieldError(fault.path("field").asText(), fault.path("why").asText()))
+                .toList();
     }
 
     public String hint() {

@@ -23,7 +23,7 @@ public final class AuthOptions {
             paramLabel = "<file>",
             scope = ScopeType.INHERIT,
             description =
-                    "File containing the API token for a remote node. Default: $BELAY_TOKEN (the token itself), then $BELAY_TOKEN_FILE, then your login session, then "
+                    "File containing the API token for a remote node. Default, with --api: $BELAY_TOKEN (the token itself), then $BELAY_TOKEN_FILE, then your login session, then "
                             + DEFAULT_TOKEN_FILE)
     private Optional<Path> tokenFile = Optional.empty();
 

@@ -3,7 +3,14 @@ package dev.belay.cli.common;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
+import java.time.DateTimeException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeFormatterBuilder;
+import java.time.temporal.ChronoField;
+import java.util.Locale;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -20,9 +27,7 @@ public final class Durations {
 
     public static Duration parse(CommandSpec spec, String option, String text) {
         try {
-            return ConfigFactory.empty()
-                    .withValue("for", ConfigValueFactory.fromAnyRef(text))
-                    .getDuration("for");
+            return parseDuration(text);
         } catch (ConfigException e) {
             throw new ParameterException(
                     spec.commandLine(),
@@ -42,5 +47,34 @@ public final class Durations {
             }
             return Integer.parseInt(text);
         }
+    }
+
+    /** Converts a duration before now, a date, or a date and time. */
+    public static final class PastTimeConverter implements ITypeConverter<Instant> {
+        private static final DateTimeFormatter FORMAT =
+                new DateTimeFormatterBuilder()
+                        .appendPattern("uuuu-MM-dd['T'HH:mm[:ss][XXX]]")
+                        .parseDefaulting(ChronoField.HOUR_OF_DAY, 0)
+                        .toFormatter(Locale.ROOT)
+                        .withZone(ZoneId.systemDefault());
+
+        @Override
+        public Instant convert(String text) {
+            try {
+                return text.matches("[0-9]{1,6} ?[a-z]+")
+                        ? Instant.now().minus(parseDuration(text))
+                        : Instant.from(FORMAT.parse(text.replace(' ', 'T')));
+            } catch (ConfigException | DateTimeException _) {
+                throw new TypeConversionException(
+                        "must be a duration such as 2h, or a time such as 2027-01-31T08:00, not '%s'"
+                                .formatted(text));
+            }
+        }
+    }
+
+    private static Duration parseDuration(String text) {
+        return ConfigFactory.empty()
+                .withValue("for", ConfigValueFactory.fromAnyRef(text))
+                .getDuration("for");
     }
 }

@@ -6,11 +6,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
+import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;
@@ -45,6 +47,14 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
             description =
                     "Show only requests by this user or token ('root' for root on any server)")
     private Optional<String> requester = Optional.empty();
+
+    @Option(
+            names = "--since",
+            paramLabel = "<time>",
+            converter = Durations.PastTimeConverter.class,
+            description =
+                    "Show only events since then: a duration such as 2h, or a local date and time such as 2027-01-31T08:00")
+    private Optional<Instant> since = Optional.empty();
 
     @Parameters(
             arity = "0..1",
@@ -84,7 +94,8 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
 
     private String filterQuery() {
         return (vmOrServerName == null ? "" : "&name=" + ApiPaths.encode(vmOrServerName))
-                + requester.map(user -> "&by=" + ApiPaths.encode(user)).orElse("");
+                + requester.map(user -> "&by=" + ApiPaths.encode(user)).orElse("")
+                + since.map(time -> "&since=" + ApiPaths.encode(time.toString())).orElse("");
     }
 
     /**

@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "tasks",
         description =
-                "List the backups, snapshots, imports and other long operations that were started through this node.")
+                "List the backups, snapshots, imports and other long operations of all nodes.")
 public final class TasksCommand extends ApiCommand implements Callable<Integer> {
     @Option(names = "--cancel", paramLabel = "<id>", description = "Cancel a running task")
     private Optional<Long> taskToCancel = Optional.empty();
@@ -35,7 +35,7 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
             }
             var response = session.client().get("/tasks");
             if (response.body().isEmpty()) {
-                session.printSummary(response, () -> "This node has no tasks.");
+                session.printSummary(response, () -> "There are no tasks.");
             } else {
                 var rows = response.body().<JsonNode>deepCopy();
                 rows.forEach(task ->
@@ -54,7 +54,9 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
                                         "state",
                                         "percent",
                                         "progress",
-                                        "message"));
+                                        "message",
+                                        "user",
+                                        "node"));
             }
         });
     }

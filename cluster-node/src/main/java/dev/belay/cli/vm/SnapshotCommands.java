@@ -12,6 +12,7 @@ import dev.belay.cli.common.Session;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -34,6 +35,10 @@ final class SnapshotCommands {
                 "Memory is not included. The command returns as soon as the snapshot is taken. Its data is then saved in the background."
             })
     static final class TakeSnapshot extends VmSubcommand {
+        private static final Set<String> LIST_WORDS = Set.of("list", "ls");
+
+        @Spec private CommandSpec commandSpec;
+
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
         private String vmName = "";
 
@@ -48,6 +53,12 @@ final class SnapshotCommands {
 
         @Override
         public Integer call() {
+            if (LIST_WORDS.contains(snapshot)) {
+                throw new ParameterException(
+                        commandSpec.commandLine(),
+                        "That would take a snapshot named '%s'. To list them: belay vm snapshots %s"
+                                .formatted(snapshot, vmName));
+            }
             return run(session -> {
                 var path = ApiPaths.vm(vmName) + "/snapshots?as=" + ApiPaths.encode(snapshot);
                 if (waitUntilSaved) {

@@ -1,13 +1,10 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import dev.belay.os.Tool;
-import dev.belay.spec.SpecFields;
+import dev.belay.spec.SpecYaml;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -20,15 +17,7 @@ final class SpecEditor {
     static void edit(Session session, String vmName, CapacityOverride override)
             throws IOException, InterruptedException {
         var vm = session.client().get(ApiPaths.vm(vmName)).body();
-        var yamlMapper = new YAMLMapper();
-        // The API uses these status fields to recognize a specification that was copied from a
-        // response.
-        var statusFields = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
-        var originalYaml =
-                yamlMapper.writeValueAsString(editableFields(vm))
-                        + yamlMapper
-                                .writeValueAsString(statusFields)
-                                .replaceFirst("---", "# Status. Leave these fields as they are.");
+        var originalYaml = SpecYaml.forEditing(vm);
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), originalYaml);
         // Run the editor through a shell, because $VISUAL and $EDITOR may include arguments.
         int exitCode =
@@ -57,8 +46,8 @@ final class SpecEditor {
             return;
         }
         try {
-            if (!editableFields(session.client().get(ApiPaths.vm(vmName)).body())
-                    .equals(editableFields(vm))) {
+            if (!SpecYaml.editableFields(session.client().get(ApiPaths.vm(vmName)).body())
+                    .equals(SpecYaml.editableFields(vm))) {
                 throw new CliException(
                         "Someone else changed the VM while you were editing. Nothing was changed.",
                         recoveryHint);
@@ -70,18 +59,9 @@ final class SpecEditor {
                                     override.addTo(ApiPaths.vm(vmName)),
                                     SpecFile.read(file.toString()));
             Files.delete(file);
-            VmOutput.printWarnings(session, response.body());
-            VmOutput.printStatus(session, response);
+            VmOutput.printChanged(session, response);
         } catch (CliException e) {
             throw new CliException(String.valueOf(e.getMessage()), recoveryHint);
         }
-    }
-
-    private static ObjectNode editableFields(JsonNode vm) {
-        return vm.<ObjectNode>deepCopy()
-                .remove(
-                        SpecFields.STATUS_FIELDS.stream()
-                                .filter(field -> !field.equals("name"))
-                                .toList());
     }
 }

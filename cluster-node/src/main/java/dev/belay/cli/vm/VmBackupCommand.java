@@ -11,6 +11,7 @@ import dev.belay.cli.common.Session;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
@@ -24,7 +25,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "backup",
         customSynopsis = {
-            "belay vm backup <name> --to <directory> [options]",
+            "belay vm backup <name>|--all [--to <directory>] [options]",
             "       belay vm backup verify <directory>"
         },
         description = {
@@ -35,8 +36,11 @@ import picocli.CommandLine.Spec;
 final class VmBackupCommand extends VmSubcommand {
     private static final int EXIT_NOT_VERIFIED = 3;
 
-    @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
-    private String name;
+    @Parameters(index = "0", arity = "0..1", paramLabel = "<name>", description = "VM name")
+    private String name = "";
+
+    @Option(names = "--all", description = "Back up all VMs, one after another")
+    private boolean allVms;
 
     // "verify" is parsed as the first argument rather than as a subcommand, because it is also a
     // valid VM name.
@@ -70,7 +74,7 @@ final class VmBackupCommand extends VmSubcommand {
             names = "--to",
             paramLabel = "<directory>",
             description =
-                    "Target directory, such as an NFS mount. It must exist on the VM's servers. Each backup gets a subdirectory")
+                    "Target directory, such as an NFS mount. It must exist on the VM's servers. Each backup gets a subdirectory. Default: that of the VM's schedule or job")
     private String targetDir = "";
 
     @Option(
@@ -107,7 +111,7 @@ final class VmBackupCommand extends VmSubcommand {
         return switch (frequency) {
             case "day" -> run(this::setSchedule);
             case "never" -> run(this::removeSchedule);
-            default -> run(this::backUpNow);
+            default -> run(allVms ? this::backUpAll : session -> backUpNow(session, name));
         };
     }
 
@@ -125,6 +129,10 @@ final class VmBackupCommand extends VmSubcommand {
     }
 
     private Optional<String> findUsageError() {
+        if (allVms != name.isEmpty() || (allVms && !frequency.isEmpty())) {
+            return Optional.of(
+                    "Specify either a VM name or --all. To schedule backups of all VMs: belay backup job set");
+        }
         boolean isVerify = name.equals("verify") && targetDir.isEmpty() && frequency.isEmpty();
         if (isVerify || directoryToVerify.isPresent()) {
             return Optional.of("Specify either '<name> --to <directory>' or 'verify <directory>'")
@@ -145,7 +153,7 @@ final class VmBackupCommand extends VmSubcommand {
         if (!frequency.isEmpty() && !frequency.equals("day")) {
             return Optional.of("--every must be day or never, not '%s'".formatted(frequency));
         }
-        if (targetDir.isEmpty()) {
+        if (targetDir.isEmpty() && !frequency.isEmpty()) {
             return Optional.of("A target directory is required, such as --to /backup");
         }
         return timeOfDay.filter(_ -> frequency.isEmpty()).map(_ -> "--at requires --every day");
@@ -192,16 +200,40 @@ final class VmBackupCommand extends VmSubcommand {
         return ApiPaths.vm(name) + "/backup/plan";
     }
 
-    private void backUpNow(Session session) throws IOException, InterruptedException {
-        var path =
-                ApiPaths.vm(name)
-                        + "/backup?to="
-                        + ApiPaths.encode(targetDir)
+    private void backUpAll(Session session) throws IOException, InterruptedException {
+        var names =
+                session.client()
+                        .get("/vms")
+                        .body()
+                        .valueStream()
+                        .map(vm -> vm.path("name").asText())
+                        .toList();
+        var failed = new ArrayList<String>();
+        for (var vm : names) {
+            try {
+                backUpNow(session, vm);
+            } catch (CliException e) {
+                session.report(vm + ": " + e.getMessage());
+                failed.add(vm);
+            }
+        }
+        if (!failed.isEmpty()) {
+            throw new CliException(
+                    "%d of %d VMs were not backed up: %s."
+                            .formatted(failed.size(), names.size(), String.join(", ", failed)),
+                    "");
+        }
+    }
+
+    private void backUpNow(Session session, String name) throws IOException, InterruptedException {
+        var query =
+                (targetDir.isEmpty() ? "" : "&to=" + ApiPaths.encode(targetDir))
                         + keepCount.map(count -> "&keep=" + count).orElse("")
                         + series.map(seriesName -> "&series=" + ApiPaths.encode(seriesName))
                                 .orElse("")
                         + (acceptChangedMount ? "&acceptMount=true" : "")
                         + (full ? "&full=true" : "");
+        var path = ApiPaths.vm(name) + "/backup" + query.replaceFirst("^&", "?");
         var warningPrefix = "WARNING: Backup of %s: ".formatted(name);
         var failurePrefix = "The backup failed and left no files behind: ";
         var result =

@@ -1,11 +1,10 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.common.ChangeList;
 import dev.belay.cli.common.Session;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -23,7 +22,7 @@ import picocli.CommandLine.Spec;
         aliases = "edit",
         description = {
             "Change a VM's settings, or replace its whole specification.",
-            "With only a name, opens the specification in $EDITOR. You can change ISOs and grow mirrored disks while the VM runs. Other changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
+            "With only a name, opens the specification in $EDITOR. ISOs, the sizes of mirrored disks, and a NIC's bridge and VLAN change while the VM runs. Other hardware changes are pending until you reboot or start it. Mirrored disks keep their data. If you remove one, its files are kept."
         })
 final class VmChangeCommand extends VmSubcommand {
 
@@ -56,11 +55,21 @@ final class VmChangeCommand extends VmSubcommand {
             description = "Priority, 0 to 1000. Can be changed while the VM is running")
     private Optional<Integer> priority = Optional.empty();
 
+    @Mixin private DeviceOptions devices = new DeviceOptions();
+
     @Option(
-            names = "--disk",
-            paramLabel = "<disk>=<size>",
-            description = "Grow a mirrored disk to this size. Disks cannot shrink")
-    private Map<String, String> newDiskSizes = new LinkedHashMap<>();
+            names = "--guest-agent",
+            negatable = true,
+            description = "Add or remove the channel to the guest agent")
+    private Optional<Boolean> guestAgent = Optional.empty();
+
+    @Option(names = "--dry-run", description = "Check the change and print it, without making it")
+    private boolean dryRun;
+
+    @Option(
+            names = "--discard-pending",
+            description = "Forget the changes that wait for the next start")
+    private boolean discardsPending;
 
     @Option(
             names = "--secure-boot-2023",
@@ -108,35 +117,66 @@ final class VmChangeCommand extends VmSubcommand {
     @Override
     public Integer call() {
         var fields = changedFields();
-        if (fromLibvirt) {
-            if (name.isEmpty() || specFile.isPresent() || !fields.isEmpty()) {
+        boolean hasFields = !fields.isEmpty() || devices.isAnySet();
+        if (fromLibvirt || discardsPending) {
+            if (name.isEmpty()
+                    || specFile.isPresent()
+                    || hasFields
+                    || dryRun
+                    || (fromLibvirt && discardsPending)) {
                 throw new ParameterException(
                         commandSpec.commandLine(),
-                        "--from-libvirt takes a VM name and no other changes.");
+                        "%s takes a VM name and no other changes."
+                                .formatted(fromLibvirt ? "--from-libvirt" : "--discard-pending"));
             }
-            return run(session ->
-                    AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
+            return run(
+                    fromLibvirt
+                            ? session ->
+                                    AdoptionCommands.postAndPrintResult(
+                                            session, name.get(), "/from-libvirt")
+                            : session ->
+                                    VmOutput.printChanged(
+                                            session,
+                                            session.client()
+                                                    .sendWithoutBody(
+                                                            "DELETE",
+                                                            ApiPaths.vm(name.get()) + "/pending")));
         }
-        if (name.isPresent() && specFile.isEmpty() && fields.isEmpty() && Session.hasTerminal()) {
+        if (name.isPresent()
+                && specFile.isEmpty()
+                && !hasFields
+                && !dryRun
+                && Session.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get(), override));
         }
-        if (specFile.isPresent() == !fields.isEmpty() || (specFile.isEmpty() && name.isEmpty())) {
+        if (specFile.isPresent() == hasFields || (specFile.isEmpty() && name.isEmpty())) {
             throw new ParameterException(
                     commandSpec.commandLine(),
                     "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
         }
         return run(session -> {
             var content =
-                    specFile.isPresent() ? SpecFile.read(specFile.get()) : Content.json(fields);
-            var path = override.addTo(name.map(ApiPaths::vm).orElse("/vms"));
+                    specFile.isPresent()
+                            ? SpecFile.read(specFile.get())
+                            : devices.addTo(fields, session, name.orElseThrow());
+            var path =
+                    override.addTo(
+                            name.map(ApiPaths::vm).orElse("/vms") + (dryRun ? "?dryRun=true" : ""));
             var response =
                     session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
-            VmOutput.printWarnings(session, response.body());
-            VmOutput.printStatus(session, response);
+            if (dryRun) {
+                var lines = ChangeList.linesOfPreview(response.body());
+                VmOutput.printWarnings(session, response.body());
+                session.printSummary(
+                        response,
+                        () -> lines.isEmpty() ? "Nothing would change." : String.join("\n", lines));
+            } else {
+                VmOutput.printChanged(session, response);
+            }
         });
     }
 
-    private JsonNode changedFields() {
+    private ObjectNode changedFields() {
         var fields = ApiClient.MAPPER.createObjectNode();
         memory.ifPresent(value -> fields.put("memoryMiB", value));
         cpus.ifPresent(value -> fields.put("cpus", value));
@@ -153,11 +193,7 @@ final class VmChangeCommand extends VmSubcommand {
         if (secureBoot2023) {
             fields.put("secureBoot2023", true);
         }
-        if (!newDiskSizes.isEmpty()) {
-            var sizes = fields.putArray("disks");
-            newDiskSizes.forEach(
-                    (disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
-        }
+        guestAgent.ifPresent(isOn -> fields.put("guestAgent", isOn));
         return fields;
     }
 }

@@ -12,6 +12,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import dev.belay.cli.common.UsageTable;
+import dev.belay.spec.SpecYaml;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -126,7 +127,7 @@ public final class VmCommand extends ApiCommand {
                             names = "--with-disks-of",
                             paramLabel = "<name>",
                             description =
-                                    "Reuse the mirrored disks of a deleted VM with another name. Use this to rename a VM")
+                                    "Reuse the mirrored disks of a deleted VM with another name")
                     Optional<String> deletedVmName,
             @Option(
                             names = "--if-missing",
@@ -196,22 +197,73 @@ public final class VmCommand extends ApiCommand {
     }
 
     @Command(aliases = "ls", description = "List all VMs.")
-    int list() {
+    int list(
+            @Option(
+                            names = "--tag",
+                            paramLabel = "<tag>",
+                            description = "List only the VMs with this tag")
+                    Optional<String> tag) {
         return connection.run(session -> {
-            var response = session.client().get("/vms");
-            session.print(response, () -> VmOutput.printList(session, response.body()));
+            var all = session.client().get("/vms");
+            var vms = ApiClient.MAPPER.createArrayNode();
+            all.body()
+                    .valueStream()
+                    .filter(vm ->
+                            tag.isEmpty()
+                                    || vm.path("tags")
+                                            .valueStream()
+                                            .anyMatch(each -> each.asText().equals(tag.get())))
+                    .forEach(vms::add);
+            session.print(
+                    tag.isEmpty()
+                            ? all
+                            : new Response(all.status(), vms.toString(), vms, all.isUpToDate()),
+                    () -> {
+                        if (vms.isEmpty() && tag.isPresent()) {
+                            session.println("No VM has the tag '%s'.".formatted(tag.get()));
+                        } else {
+                            VmOutput.printList(session, vms);
+                        }
+                    });
         });
     }
 
-    @Command(description = "Show a VM's details.")
-    int show(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
+    @Command(aliases = "config", description = "Show a VM's details.")
+    int show(
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
+            @Option(
+                            names = "--yaml",
+                            description =
+                                    "Print the specification as YAML, for belay apply or vm change. Same as -o yaml")
+                    boolean yaml) {
         return connection.run(session -> {
             var response = session.client().get(ApiPaths.vm(name));
             session.print(
                     response,
-                    () ->
-                            TextTable.printFields(
-                                    session.out(), VmOutput.forDisplay(response.body())));
+                    yaml
+                            ? () -> session.out().print(SpecYaml.forEditing(response.body()))
+                            : () ->
+                                    TextTable.printFields(
+                                            session.out(), VmOutput.forDisplay(response.body())));
+        });
+    }
+
+    @Command(
+            description = {
+                "Rename a stopped VM. It keeps its disks, hardware and backup schedule.",
+                "Its backups and snapshots stay under the old name, like those of a deleted VM."
+            })
+    int rename(
+            @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
+            @Parameters(paramLabel = "<new-name>", description = "New name") String newName) {
+        return connection.run(session -> {
+            var response =
+                    session.client()
+                            .sendWithoutBody(
+                                    "POST",
+                                    ApiPaths.vm(name) + "/rename?to=" + ApiPaths.encode(newName));
+            VmOutput.printWarnings(session, response.body());
+            VmOutput.printStatus(session, response);
         });
     }
 
@@ -353,7 +405,11 @@ public final class VmCommand extends ApiCommand {
             })
     int move(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
-            @Parameters(paramLabel = "<server>", description = "Target server") String server,
+            @Parameters(
+                            arity = "0..1",
+                            paramLabel = "<server>",
+                            description = "Target server. Default: the best one")
+                    Optional<String> target,
             @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
@@ -363,8 +419,10 @@ public final class VmCommand extends ApiCommand {
                                     "POST",
                                     override.addTo(
                                             ApiPaths.vm(name)
-                                                    + "/move?to="
-                                                    + ApiPaths.encode(server)));
+                                                    + "/move"
+                                                    + target.map(to -> "?to=" + ApiPaths.encode(to))
+                                                            .orElse("")));
+            var server = target.orElseGet(() -> initialResponse.body().path("movingTo").asText());
             Predicate<Response> isFinished =
                     status ->
                             status.body().path("movingTo").isNull()

@@ -1,9 +1,12 @@
 package dev.belay.cli.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.VmStatus;
+import dev.belay.cli.common.ChangeList;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 
@@ -34,6 +37,9 @@ final class VmOutput {
                 fields.put("sizeMiB", "same as file");
             }
         }
+        if (vm.has("pending")) {
+            vm.put("pending", pendingChanges(vm));
+        }
         var placement = vm.path("placement");
         if (placement.isObject() && placement.valueStream().allMatch(JsonNode::isEmpty)) {
             vm.put("placement", "any server");
@@ -59,6 +65,23 @@ final class VmOutput {
                 "address",
                 "failovers");
         printProblems(session, vms);
+    }
+
+    private static String pendingChanges(JsonNode vm) {
+        return vm.path("pending").valueStream().map(ChangeList::describe).collect(joining("; "));
+    }
+
+    /** Prints a VM's status after a change, and what waits for its next start. */
+    static void printChanged(Session session, Response response) {
+        printWarnings(session, response.body());
+        printStatus(session, response);
+        if (response.body().has("pending")) {
+            session.report(
+                    "Pending until the next start: %s. To apply that now: belay vm reboot %s"
+                            .formatted(
+                                    pendingChanges(response.body()),
+                                    response.body().path("name").asText()));
+        }
     }
 
     static void printWarnings(Session session, JsonNode vm) {
@@ -89,6 +112,11 @@ final class VmOutput {
             if (isStale || hasProblem) {
                 var reason = vm.path(isStale ? "explanation" : "trouble").asText();
                 session.println(vm.path("name").asText() + ": " + reason);
+            }
+            if (vm.has("pending")) {
+                session.println(
+                        "%s: pending until the next start: %s"
+                                .formatted(vm.path("name").asText(), pendingChanges(vm)));
             }
         }
     }

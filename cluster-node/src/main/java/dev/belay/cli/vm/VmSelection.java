@@ -1,10 +1,9 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
-import java.util.ArrayList;
+import dev.belay.cli.common.VmOrder;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -68,33 +67,10 @@ final class VmSelection {
         if (!allVms) {
             return names;
         }
-        var vms = inStartOrder(session.client().get("/vms").body());
+        var vms = VmOrder.namesInStartOrder(session.client().get("/vms").body());
         if (vms.isEmpty()) {
             session.err().println("There are no VMs.");
         }
         return vms;
-    }
-
-    /**
-     * Sorts the VMs so that each comes after its dependencies. The order matters, because a VM
-     * waits only for dependencies whose start has already been requested.
-     */
-    private static List<String> inStartOrder(JsonNode vms) {
-        var dependenciesByVm = new LinkedHashMap<String, JsonNode>();
-        vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asText(), vm.path("after")));
-        var ordered = new ArrayList<String>();
-        List.copyOf(dependenciesByVm.keySet())
-                .forEach(vm -> addAfterDependencies(vm, dependenciesByVm, ordered));
-        return ordered;
-    }
-
-    private static void addAfterDependencies(
-            String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
-        var dependencies = unvisited.remove(vm);
-        if (dependencies != null) {
-            dependencies.forEach(
-                    dependency -> addAfterDependencies(dependency.asText(), unvisited, ordered));
-            ordered.add(vm);
-        }
     }
 }

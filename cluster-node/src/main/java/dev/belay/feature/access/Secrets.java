@@ -6,6 +6,7 @@ import dev.belay.tls.Fingerprint;
 import java.math.BigInteger;
 import java.security.SecureRandom;
 import java.util.Locale;
+import java.util.Optional;
 
 /**
  * Generates and hashes random secrets. A secret consists of letters and digits, so that users can
@@ -17,7 +18,30 @@ public final class Secrets {
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
+    /** A session that can move to another node is stored by the hash of its ticket. */
+    private static final String MOVABLE_PREFIX = "m_";
+
+    private static final String TICKET_PREFIX = "ticket ";
+
     private Secrets() {}
+
+    static String newMovableToken() {
+        return MOVABLE_PREFIX + newToken();
+    }
+
+    /**
+     * Returns what a browser needs to move its session to another node. The ticket is not a token,
+     * and reveals none.
+     */
+    static Optional<String> ticketOf(String token) {
+        return Optional.of(token)
+                .filter(_ -> token.startsWith(MOVABLE_PREFIX))
+                .map(Secrets::hashToHex);
+    }
+
+    static SecretHash hashTicket(String ticket) {
+        return new SecretHash(TICKET_PREFIX + hashToHex(ticket));
+    }
 
     static String newToken() {
         return randomString(TOKEN_BITS);
@@ -55,7 +79,9 @@ public final class Secrets {
      * force.
      */
     static SecretHash hashSecret(String secret) {
-        return new SecretHash(hashToHex(secret));
+        return ticketOf(secret)
+                .map(Secrets::hashTicket)
+                .orElseGet(() -> new SecretHash(hashToHex(secret)));
     }
 
     /**

@@ -43,6 +43,7 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
  */
 public final class SessionResource implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
+    private static final int MOVABLE_MIN_CLUSTER_VERSION = 4;
 
     /** Long enough for a user to paste the whole line that {@code belay user add} prints. */
     private static final int MAX_INVITATION_LENGTH = 500;
@@ -113,6 +114,48 @@ public final class SessionResource implements Resource {
         routes.on("openSession", this::openSession);
         routes.on("changePassword", this::changePassword);
         routes.on("closeSession", this::closeSession);
+        routes.on("showTicket", this::showTicket);
+        routes.on("moveSession", this::moveSession);
+    }
+
+    private HttpResponse showTicket(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return Responses.json(
+                200,
+                Map.of("ticket", sessionCookie(request).flatMap(Secrets::ticketOf)),
+                RawHeader.create("Cache-Control", "no-store"));
+    }
+
+    private HttpResponse moveSession(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var ticket =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "ticket",
+                        fields ->
+                                fields.required(
+                                        "ticket",
+                                        fields.text("ticket", MAX_INVITATION_LENGTH),
+                                        "a ticket"));
+        if (!accountStore.isLoaded()) {
+            throw new ProblemException(Authenticator.accountsNotLoadedError());
+        }
+        var oldHash = Secrets.hashTicket(ticket);
+        var identity =
+                accountStore
+                        .accounts()
+                        .authenticate(oldHash, Instant.now())
+                        .orElseThrow(() ->
+                                new ProblemException(
+                                        Code.UNAUTHORIZED,
+                                        "The session has ended or was already moved. Nothing was changed.",
+                                        "Log in again."));
+        var sessionToken = Secrets.newMovableToken();
+        submit(
+                identity.name(),
+                Authenticator.remoteHost(request),
+                new AccessInput.MoveLogin(oldHash, Secrets.hashSecret(sessionToken)));
+        return sessionResponse(Caller.of(identity), Optional.of(sessionToken));
     }
 
     private HttpResponse show(HttpRequest request) {
@@ -155,7 +198,10 @@ public final class SessionResource implements Resource {
         if (!accountStore.isLoaded()) {
             throw new ProblemException(Authenticator.accountsNotLoadedError());
         }
-        var sessionToken = Secrets.newToken();
+        var sessionToken =
+                reader.clusterVersion() < MOVABLE_MIN_CLUSTER_VERSION
+                        ? Secrets.newToken()
+                        : Secrets.newMovableToken();
         var accounts =
                 attempt.invitation()
                         .map(invitation ->

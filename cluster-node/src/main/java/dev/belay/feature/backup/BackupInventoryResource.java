@@ -17,6 +17,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -33,6 +34,16 @@ public record BackupInventoryResource(ApiContext api, BackupCatalog catalog, Bac
     public void register(RouteTable routes) {
         routes.on("listBackupCatalog", this::listCatalog);
         routes.on("listMissingBackups", this::listMissingBackups);
+        routes.on("listLatestBackups", this::listLatestBackups);
+    }
+
+    private HttpResponse listLatestBackups(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var times = new TreeMap<String, Instant>();
+        for (var spec : Caller.of(request).accessibleVms(api.reader())) {
+            owners.lastBackupOf(spec.name()).ifPresent(at -> times.put(spec.name().value(), at));
+        }
+        return api.respondWith(times);
     }
 
     private HttpResponse listCatalog(HttpRequest request) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.BackupJobHistory;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.Attempts;
@@ -11,6 +12,8 @@ import dev.belay.decision.backup.ScheduledJob;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.http.EntityTag;
+import dev.belay.http.Json;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
@@ -19,12 +22,16 @@ import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import dev.belay.model.OffsiteRepository;
 import dev.belay.model.VmName;
+import dev.belay.spec.BackupSettings;
+import dev.belay.spec.ChangePreview;
+import dev.belay.spec.FieldChange;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -66,19 +73,7 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
     @Override
     public void register(RouteTable routes) {
         routes.on("listBackupTargets", request -> api.respondWith(targetViews(read(request))));
-        routes.onWithPathParameter(
-                "setBackupTarget",
-                (name, request) ->
-                        changeTargets(
-                                request,
-                                new BackupJobs.SetBackupTarget(
-                                        parse(
-                                                request,
-                                                "directory, repository and credentials",
-                                                fields ->
-                                                        BackupJobParser.target(
-                                                                BackupJobParser.name(name),
-                                                                fields)))));
+        routes.onWithPathParameter("setBackupTarget", this::setTarget);
         routes.onWithPathParameter(
                 "removeBackupTarget",
                 (name, request) ->
@@ -88,19 +83,7 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
         routes.on(
                 "listBackupJobs",
                 request -> api.respondWith(jobViews(read(request), Caller.of(request))));
-        routes.onWithPathParameter(
-                "setBackupJob",
-                (name, request) ->
-                        changeJobs(
-                                request,
-                                new BackupJobs.SetBackupJob(
-                                        parse(
-                                                request,
-                                                "target, and optionally tag, schedule and retention",
-                                                fields ->
-                                                        BackupJobParser.job(
-                                                                BackupJobParser.name(name),
-                                                                fields)))));
+        routes.onWithPathParameter("setBackupJob", this::setJob);
         routes.onWithPathParameter(
                 "removeBackupJob",
                 (name, request) ->
@@ -119,9 +102,66 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
         return api.state(Singletons.BACKUP_JOBS);
     }
 
+    private HttpResponse setTarget(String name, HttpRequest request) {
+        var target =
+                parse(
+                        request,
+                        "directory, repository and credentials",
+                        fields -> BackupJobParser.target(BackupJobParser.name(name), fields));
+        var existing = api.state(Singletons.BACKUP_JOBS).findTarget(name);
+        var input =
+                EntityTag.isRequired(request)
+                        ? new BackupJobs.ReplaceBackupTarget(existing, target)
+                        : new BackupJobs.SetBackupTarget(target);
+        return preview(
+                        request,
+                        "Backup target '%s'".formatted(name),
+                        existing.map(BackupSettings::of),
+                        BackupSettings.of(target))
+                .orElseGet(() -> changeTargets(request, input));
+    }
+
+    private HttpResponse setJob(String name, HttpRequest request) {
+        var job =
+                parse(
+                        request,
+                        "target, and optionally tag, schedule and retention",
+                        fields -> BackupJobParser.job(BackupJobParser.name(name), fields));
+        var existing = api.state(Singletons.BACKUP_JOBS).findJob(name);
+        var input =
+                EntityTag.isRequired(request)
+                        ? new BackupJobs.ReplaceBackupJob(existing, job)
+                        : new BackupJobs.SetBackupJob(job);
+        return preview(
+                        request,
+                        "Backup job '%s'".formatted(name),
+                        existing.map(BackupSettings::of),
+                        BackupSettings.of(job))
+                .orElseGet(() -> changeJobs(request, input));
+    }
+
+    /** Checks If-Match, and returns the response to a dry run. */
+    private static Optional<HttpResponse> preview(
+            HttpRequest request, String subject, Optional<JsonNode> existing, JsonNode requested) {
+        BackupResource.requireAccessToAllVms(Caller.of(request));
+        var current = existing.orElseGet(Json.MAPPER::createObjectNode);
+        var tag = EntityTag.of(current);
+        tag.requireMatch(request, subject);
+        return Optional.of(
+                        new ChangePreview(
+                                tag.value(),
+                                FieldChange.between(current, requested),
+                                List.of(),
+                                List.of()))
+                .filter(_ ->
+                        QueryParameters.parseAndValidate(request, ChangePreview.PARAMETER)
+                                .flag(ChangePreview.PARAMETER, false))
+                .map(preview -> Responses.json(200, preview));
+    }
+
     private static <T> T parse(
             HttpRequest request, String expectedFields, Function<FieldReader, T> parser) {
-        QueryParameters.parseAndValidate(request);
+        QueryParameters.parseAndValidate(request, ChangePreview.PARAMETER);
         return RequestBody.read((HttpEntity.Strict) request.entity(), expectedFields, parser);
     }
 
@@ -135,7 +175,9 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
     }
 
     private BackupJobs submit(HttpRequest request, String description, BackupJobs.Input input) {
-        QueryParameters.parseAndValidate(request);
+        if (!request.method().equals(HttpMethods.PUT)) {
+            QueryParameters.parseAndValidate(request);
+        }
         BackupResource.requireAccessToAllVms(Caller.of(request));
         return api.submit(request, description, Singletons.BACKUP_JOBS, input);
     }

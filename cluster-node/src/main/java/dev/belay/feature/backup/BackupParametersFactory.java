@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.backup.BackupParameters;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.http.Json;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecFields;
@@ -58,8 +59,7 @@ final class BackupParametersFactory {
                                         .diskHistory()
                                         .withoutUnneededImages(state.spec())
                                         .files(),
-                                state.vm().intent().revert().stream()
-                                        .flatMap(revert -> revert.spec().files())))
+                                laterFiles(state.vm())))
                 .map(path -> String.valueOf(Path.of(path).getParent()))
                 .collect(toSet());
     }
@@ -88,5 +88,13 @@ final class BackupParametersFactory {
             }
         }
         return fields;
+    }
+
+    /** Returns the files that a requested revert or a pending change will read. */
+    private static Stream<String> laterFiles(Vm vm) {
+        var currentFiles = vm.spec().files().toList();
+        return Stream.concat(
+                vm.intent().revert().stream().flatMap(revert -> revert.spec().files()),
+                vm.requestedSpec().files().filter(file -> !currentFiles.contains(file)));
     }
 }

@@ -1,6 +1,7 @@
 package dev.belay.feature.backup;
 
 import dev.belay.admin.ClusterReader;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
@@ -57,10 +58,14 @@ final class BackupResource implements Resource {
         int keepCount = (int) query.number("keep", 1, MAX_KEEP_COUNT).orElse(0);
         var targetDirectory =
                 query.text("to")
+                        .or(() -> scheduledDirectory(VmResource.parseName(name)))
                         .filter(path -> path.matches("/\\P{Cntrl}{0,1000}"))
                         .orElseThrow(() ->
                                 ProblemException.invalidParameter(
-                                        "Parameter 'to' must be the absolute path of a directory on the VM's servers.",
+                                        query.text("to").isEmpty()
+                                                ? "VM '%s' has no backup schedule or job, so its backup needs a directory."
+                                                        .formatted(name)
+                                                : "The backup directory must be an absolute path on the VM's servers.",
                                         "For example: --to /backup, or ?to=/backup in the API."));
         var options =
                 new BackupOptions(
@@ -101,6 +106,19 @@ final class BackupResource implements Resource {
      * Returns the name of the series that the backup joins. The {@code keep} parameter limits the
      * number of backups in each series.
      */
+    private Optional<String> scheduledDirectory(VmName vm) {
+        var jobs = reader.state(Singletons.BACKUP_JOBS);
+        var spec = vmFinder.apply(vm).spec();
+        return reader.state(Singletons.BACKUP_PLANS)
+                .find(vm)
+                .map(plan -> plan.schedule().directory())
+                .or(() ->
+                        jobs.jobs().stream()
+                                .filter(job -> job.selects(spec))
+                                .findFirst()
+                                .map(job -> jobs.targetOf(job).directory()));
+    }
+
     private static String parseSeries(QueryParameters query) {
         var series = query.text("series").orElse(BackupOptions.MANUAL.series());
         if (!series.matches("[a-z0-9-]{1,40}")

@@ -6,6 +6,8 @@ import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.CompleteDiskCopies;
+import dev.belay.decision.backup.SnapshotRecord;
+import dev.belay.decision.vm.lifecycle.PendingChanges;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.feature.vm.ServerJobs;
@@ -60,9 +62,10 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var backupName = SnapshotResource.requiredParameter(query, "to");
         var vm = VmResource.parseName(name);
         var owner = snapshotResource.findOwner(vm, query);
+        requireNoPendingChange(VmResource.requireVm(api, vm));
         return respondWithTask(
                 request,
-                "Revert %s to %s".formatted(vm, QueryParameters.toDisplayText(backupName)),
+                "Revert %s to %s".formatted(vm, displayName(owner, backupName)),
                 vm,
                 verifyAndApply(
                         owner,
@@ -92,6 +95,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private VmState.Present requireSameVm(BackupOwner owner) {
         var vm = owner.vm();
         var vmState = VmResource.requireVm(api, vm);
+        requireNoPendingChange(vmState);
         if (!history.owners().findByName(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
             throw SnapshotResource.conflict(
                     "VM '%s' was replaced while its backup was being verified.".formatted(vm),
@@ -278,5 +282,26 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private static Source<ProgressLine, ?> successResult(VmName vm, Optional<String> warning) {
         return Source.single(
                 ProgressLine.succeeded(Map.of("name", vm.value())).withWarning(warning));
+    }
+
+    private static void requireNoPendingChange(VmState.Present state) {
+        PendingChanges.conflictReason(state.vm())
+                .ifPresent(reason -> {
+                    throw SnapshotResource.conflict(
+                            reason + ".",
+                            "To discard them: belay vm change %s --discard-pending"
+                                    .formatted(state.name()));
+                });
+    }
+
+    /** The web console names a snapshot or backup by its directory. */
+    private static String displayName(BackupOwner owner, String reference) {
+        return owner.snapshots().stream()
+                .filter(snapshot -> snapshot.directory().equals(reference))
+                .map(SnapshotRecord::name)
+                .findFirst()
+                .orElse(
+                        QueryParameters.toDisplayText(
+                                reference.substring(reference.lastIndexOf('/') + 1)));
     }
 }

@@ -8,6 +8,7 @@ import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -43,6 +44,7 @@ record DrillResource(ApiContext api, DrillService drills) implements Resource {
                                 ReplyAwaiter.asConflict(
                                         "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
                                                 .formatted(server, server)));
+        api.tasks().recordDone(request, "Start a drill of " + server, Optional.empty());
         return Responses.json(202, DrillView.of(drill));
     }
 

@@ -6,6 +6,7 @@ import dev.belay.cluster.Singletons;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.ImageStore;
 import dev.belay.server.RemoteStreams;
 import dev.belay.server.ServerQueryHandler;
@@ -60,7 +61,8 @@ final class ImageSync {
 
     private Set<String> filesUsedByVms() {
         return node.reader().vms().stream()
-                .flatMap(vmState -> vmState.spec().files())
+                .flatMap(vmState -> vmState.vm().specs())
+                .flatMap(VmSpec::files)
                 .collect(toSet());
     }
 

@@ -19,6 +19,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireNames;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -114,11 +115,14 @@ record ServerResource(
     private HttpResponse readmit(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var node = new NodeLookup(api.reader()).node(name);
-        return awaitAndRespond(
-                node,
-                "Readmission",
-                readmitVoter.apply(node.name()),
-                "Retrying is safe as long as the node has not been restarted");
+        var response =
+                awaitAndRespond(
+                        node,
+                        "Readmission",
+                        readmitVoter.apply(node.name()),
+                        "Retrying is safe as long as the node has not been restarted");
+        api.tasks().recordDone(request, "Readmit " + node.name(), Optional.empty());
+        return response;
     }
 
     private HttpResponse submit(

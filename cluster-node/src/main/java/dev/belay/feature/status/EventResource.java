@@ -6,11 +6,15 @@ import dev.belay.decision.access.AuditRecord;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
+import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Reauthentication;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import dev.belay.model.JournalEvent;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.Predicate;
@@ -66,7 +70,8 @@ final class EventResource extends AllDirectives implements Resource {
 
     private HttpResponse listEvents(HttpRequest request) {
         var query =
-                QueryParameters.parseAndValidate(request, "from", "max", "name", "by", "latest");
+                QueryParameters.parseAndValidate(
+                        request, "from", "max", "name", "by", "latest", "since");
         var filter = entryFilter(query, Caller.of(request));
         var pageSize = (int) query.number("max", 1, MAX_PAGE_SIZE).orElse(DEFAULT_PAGE_SIZE);
         var from =
@@ -83,7 +88,7 @@ final class EventResource extends AllDirectives implements Resource {
     }
 
     private Route streamEvents(HttpRequest request) {
-        var query = QueryParameters.parseAndValidate(request, "from", "name", "by");
+        var query = QueryParameters.parseAndValidate(request, "from", "name", "by", "since");
         // The Last-Event-ID header takes precedence, because a reconnecting browser repeats its
         // original "from" parameter.
         var from =
@@ -111,7 +116,8 @@ final class EventResource extends AllDirectives implements Resource {
                 query.text("name")
                         .<Predicate<Entry>>map(
                                 name -> entry -> EventView.entityName(entry).equals(name))
-                        .orElse(_ -> true);
+                        .orElse(_ -> true)
+                        .and(timeFilter(query));
         var queryFilter =
                 query.text("by")
                         .map(principal ->
@@ -124,6 +130,20 @@ final class EventResource extends AllDirectives implements Resource {
                 : queryFilter.and(entry ->
                         EventView.isVmEvent(entry)
                                 && caller.permissions().appliesTo(EventView.entityName(entry)));
+    }
+
+    private static Predicate<Entry> timeFilter(QueryParameters query) {
+        try {
+            var since = query.text("since").map(Instant::parse);
+            return entry ->
+                    since.isEmpty()
+                            || (entry.event() instanceof JournalEvent event
+                                    && !event.at().isBefore(since.get()));
+        } catch (DateTimeParseException _) {
+            throw ProblemException.invalidParameter(
+                    "Parameter 'since' must be a time in ISO 8601.",
+                    "For example: since=2027-01-31T08:00:00Z");
+        }
     }
 
     private static OptionalLong offsetAfterLastEventId(HttpRequest request) {

@@ -179,7 +179,9 @@ final class OverviewResource implements Resource {
                 liveServer.map(live -> live.server().memoryMiB()),
                 liveServer.map(ServerState.Live::freeMiB),
                 node.vms().size(),
-                failureForecast);
+                failureForecast,
+                node.voter(),
+                node.reachable());
     }
 
     private String consoleUrl(NodeInfo node) {

@@ -51,13 +51,16 @@ public record OverviewView(
             Optional<Integer> memoryMiB,
             Optional<Integer> freeMiB,
             @WireName("vms") int vmCount,
-            @WireName("ifItDies") Optional<String> failureForecast) {}
+            @WireName("ifItDies") Optional<String> failureForecast,
+            boolean voter,
+            boolean reachable) {}
 
     /**
      * A VM in the overview.
      *
      * @param primary the server on which the VM runs or is permitted to run
      * @param secondary the server that holds a standby copy of the VM or its disks
+     * @param pending whether changes wait for the VM's next start
      * @param syncPercent the progress of the sync to the secondary; empty if no sync is running
      */
     public record VmSummary(
@@ -68,7 +71,12 @@ public record OverviewView(
             Optional<ServerName> secondary,
             boolean lockstep,
             @WireName("percent") Optional<Integer> syncPercent,
-            List<String> tags) {
+            List<String> tags,
+            Optional<String> address,
+            int cpus,
+            int memoryMiB,
+            boolean guestAgent,
+            boolean pending) {
         static VmSummary of(Present state, VmCondition condition) {
             var spec = state.spec();
             return new VmSummary(
@@ -85,7 +93,12 @@ public record OverviewView(
                     state instanceof Syncing syncing
                             ? Optional.of(syncing.percent())
                             : Optional.empty(),
-                    spec.tags());
+                    spec.tags(),
+                    spec.firstAddress(),
+                    spec.cpus(),
+                    spec.memoryMiB(),
+                    spec.guestAgent(),
+                    state.vm().pendingChange().isPresent());
         }
     }
 

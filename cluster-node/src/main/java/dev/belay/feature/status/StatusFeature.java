@@ -12,6 +12,7 @@ import dev.belay.replica.ServerInspector;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Wires up the routes for status, events, metrics and health, and the task that samples the
@@ -42,13 +43,15 @@ public final class StatusFeature {
         return new Feature(
                 api -> resources(api, feed, localMetrics),
                 node.inspector().stream()
-                        .map(inspector ->
-                                new PeriodicTask(
-                                        "load",
-                                        "measure the load",
-                                        LoadHistory.SAMPLE_INTERVAL,
-                                        () -> LoadHistory.SAMPLE_INTERVAL,
-                                        inspector::sampleLoad))
+                        .flatMap(inspector ->
+                                Stream.of(
+                                        new PeriodicTask(
+                                                "load",
+                                                "measure the load",
+                                                LoadHistory.SAMPLE_INTERVAL,
+                                                () -> LoadHistory.SAMPLE_INTERVAL,
+                                                inspector::sampleLoad),
+                                        new LoadCopier(node, inspector.loadHistory()).task()))
                         .toList());
     }
 
@@ -60,7 +63,6 @@ public final class StatusFeature {
                 new EventResource(feed, api.limits()),
                 new HealthResource(api),
                 new UsageHistoryResource(api),
-                new TaskResource(api),
                 new MetricsResource(api, localMetrics));
     }
 }

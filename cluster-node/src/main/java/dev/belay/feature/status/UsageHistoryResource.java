@@ -3,6 +3,7 @@ package dev.belay.feature.status;
 import dev.belay.admin.NodeInfo;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
+import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
@@ -15,15 +16,18 @@ import dev.belay.model.VmName;
 import dev.belay.replica.LoadSample;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
  * Serves the history of resource usage, which the API calls "load". Each server stores the samples
- * for itself and for the VMs that ran on it.
+ * for itself and for the VMs that ran on it, and copies of another server's.
  */
 record UsageHistoryResource(ApiContext api) implements Resource {
     /** Below this cluster version, no server is asked and the history is empty. */
@@ -35,13 +39,46 @@ record UsageHistoryResource(ApiContext api) implements Resource {
     public void register(RouteTable routes) {
         routes.onWithPathParameter("showVmLoad", this::showVmLoad);
         routes.onWithPathParameter("showServerLoad", this::showServerLoad);
+        routes.on("listLatestLoad", this::listLatestLoad);
+    }
+
+    /** The latest sample of each server and running VM, by name. */
+    record LatestLoad(Map<String, LoadSample> servers, Map<String, LoadSample> vms) {}
+
+    private HttpResponse listLatestLoad(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var caller = Caller.of(request);
+        var latest = new LatestLoad(new TreeMap<>(), new TreeMap<>());
+        HandlerGroup.await(
+                        api.servers()
+                                .askEach(
+                                        serversWithCopies(),
+                                        ServerQueryHandler.GetLatestLoad::new,
+                                        ASK_TIMEOUT))
+                .forEach((server, reply) ->
+                        reply.samples()
+                                .forEach((vm, sample) -> {
+                                    if (vm.isEmpty()) {
+                                        latest.servers().put(server.value(), sample);
+                                    } else if (caller.canAccess(vm.get())) {
+                                        latest.vms().put(vm.get().value(), sample);
+                                    }
+                                }));
+        return Responses.json(200, latest);
+    }
+
+    private List<ServerName> serversWithCopies() {
+        return api.reader().clusterVersion() < LoadCopier.MIN_CLUSTER_VERSION
+                ? List.of()
+                : api.servers().reachableServers();
     }
 
     private HttpResponse showVmLoad(String name, HttpRequest request) {
         boolean wholeDay = isWholeDayRequested(request);
         var vm = VmResource.parseName(name);
         VmResource.requireVm(api, vm);
-        return respondWithSamples(api.servers().reachableServers(), Optional.of(vm), wholeDay);
+        return respondWithSamples(
+                api.servers().reachableServers(), Optional.of(vm), wholeDay, List.of());
     }
 
     private HttpResponse showServerLoad(String name, HttpRequest request) {
@@ -57,7 +94,16 @@ record UsageHistoryResource(ApiContext api) implements Resource {
                     "There is no server named '%s'.".formatted(QueryParameters.toDisplayText(name)),
                     "List nodes: belay server list, or GET /api/v1/servers.");
         }
-        return respondWithSamples(servers, Optional.empty(), wholeDay);
+        var copies =
+                api.servers()
+                        .<ServerQueryHandler.LoadResponse>askEach(
+                                serversWithCopies(),
+                                replyTo ->
+                                        new ServerQueryHandler.GetCopiedLoad(
+                                                servers.getFirst(), wholeDay, replyTo),
+                                ASK_TIMEOUT);
+        return respondWithSamples(
+                servers, Optional.empty(), wholeDay, HandlerGroup.await(copies).values());
     }
 
     private static boolean isWholeDayRequested(HttpRequest request) {
@@ -65,7 +111,10 @@ record UsageHistoryResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse respondWithSamples(
-            List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
+            List<ServerName> servers,
+            Optional<VmName> vm,
+            boolean wholeDay,
+            Collection<ServerQueryHandler.LoadResponse> copies) {
         var replies =
                 HandlerGroup.await(
                         api.servers()
@@ -80,7 +129,7 @@ record UsageHistoryResource(ApiContext api) implements Resource {
         // If a VM migrated during a sampling interval, both servers have a sample for it. Keep only
         // one.
         var samplesByTime = new TreeMap<Long, LoadSample>();
-        replies.values()
+        Stream.concat(copies.stream(), replies.values().stream())
                 .forEach(reply ->
                         reply.samples().forEach(sample -> samplesByTime.put(sample.at(), sample)));
         return Responses.json(200, List.copyOf(samplesByTime.values()));

@@ -43,6 +43,7 @@ record VersionResource(
                                 upgradeService.finishUpgrade(),
                                 ReplyAwaiter.asConflict(
                                         "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
+        api.tasks().recordDone(request, "Finish the update", Optional.empty());
         return Responses.json(200, VersionView.of(upgradeStatus, clusterId.get()));
     }
 }

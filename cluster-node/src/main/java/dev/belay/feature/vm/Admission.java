@@ -9,6 +9,8 @@ import dev.belay.decision.capacity.CapacityForecast;
 import dev.belay.decision.capacity.CapacityForecast.Shortfall;
 import dev.belay.decision.status.VmSimulation;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.ApiContext;
@@ -129,6 +131,7 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
 
     private static boolean changesVm(VmInput.Request request) {
         return request instanceof VmInput.ChangeSpec
+                || request instanceof VmInput.ChangeOrDefer
                 || request instanceof VmInput.SetProtectionLevel
                 || request instanceof VmInput.Migrate;
     }
@@ -159,10 +162,10 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
 
     private void requireCapacity(List<Present> changedVms) {
         var view = api.reader().view();
-        var before = api.reader().vms();
+        var before = api.reader().vms().stream().map(Admission::withLargestMemory).toList();
         var after = new HashMap<VmName, Present>();
         Stream.concat(before.stream(), changedVms.stream())
-                .forEach(state -> after.put(state.name(), state));
+                .forEach(state -> after.put(state.name(), withLargestMemory(state)));
         var shortfalls = CapacityForecast.shortfalls(view, after.values());
         var shortfall =
                 CapacityForecast.worsening(CapacityForecast.shortfalls(view, before), shortfalls);
@@ -190,5 +193,17 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
                 .orElse(
                         "No server has room for %s, which lacks %d MiB of memory."
                                 .formatted(vm, shortfall.missingMiB()));
+    }
+
+    /** A reboot applies a pending change without asking again. */
+    private static Present withLargestMemory(Present state) {
+        int pendingMiB = state.vm().requestedSpec().memoryMiB();
+        return pendingMiB <= state.spec().memoryMiB()
+                ? state
+                : (Present)
+                        VmEventHandler.apply(
+                                state,
+                                new VmEvent.SpecChanged(
+                                        Instant.now(), state.spec().withMemoryMiB(pendingMiB)));
     }
 }

@@ -43,7 +43,7 @@ record CdromChange(String drive, Optional<String> image) {
                                             : spec.cdroms().stream()
                                                     .map(CdromSpec::name)
                                                     .collect(joining(", "))),
-                    "To add a drive, stop the VM, add the drive to 'cdroms' in its specification, and run belay vm change -f <file>.");
+                    "Add the drive to 'cdroms' in the VM's specification, and run belay vm change -f <file>.");
         }
         return spec.withCdroms(
                 spec.cdroms().stream()

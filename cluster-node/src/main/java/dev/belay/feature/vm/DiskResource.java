@@ -76,7 +76,13 @@ public record DiskResource(ApiContext api) implements Resource {
                         .filter(candidate -> candidate.path().equals(path))
                         .findFirst()
                         .orElseThrow(() -> diskNotFound(server, path));
-        return removeFile(new ServerName(server), file);
+        var response = removeFile(new ServerName(server), file);
+        api.tasks()
+                .recordDone(
+                        request,
+                        "Delete disk %s of %s on %s".formatted(file.disk(), file.vm(), server),
+                        Optional.of(file.vm()));
+        return response;
     }
 
     private HttpResponse removeFile(ServerName server, DiskFile file) {

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
@@ -11,17 +13,20 @@ import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.NicAddresses;
+import dev.belay.model.VmName;
 import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.CpuLevel;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecReader;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.IntStream;
 
 /**
  * Chooses values for the virtual hardware settings that are missing from a request or set to
@@ -130,11 +135,29 @@ record HardwareResolver(ClusterReader reader) {
         return new CommonCpuFlags(spec, qemuInfoOfAllowedServers(spec));
     }
 
-    private static VmSpec applyAndValidate(
-            VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
+    private VmSpec applyAndValidate(VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
         return requireValidDevices(
-                withDeviceIdentitiesOf(desiredSpec.withResolvedHardware(hardware), currentSpec),
+                DeviceIdentity.resolve(
+                        desiredSpec.withResolvedHardware(hardware),
+                        currentSpec,
+                        number -> unusedMac(desiredSpec.name(), number)),
                 currentSpec);
+    }
+
+    /** A VM that was renamed still has the addresses that were derived from its old name. */
+    private String unusedMac(VmName vm, int number) {
+        var used =
+                reader.vms().stream()
+                        .filter(other -> !other.name().equals(vm))
+                        .flatMap(other -> other.vm().specs())
+                        .flatMap(spec -> spec.nics().stream())
+                        .map(NicSpec::mac)
+                        .collect(toSet());
+        return IntStream.iterate(number, previous -> previous + SpecReader.MAX_NICS)
+                .mapToObj(candidate -> NicAddresses.generateMac(vm, candidate))
+                .filter(mac -> !used.contains(mac))
+                .findFirst()
+                .orElseThrow();
     }
 
     /**

@@ -75,7 +75,9 @@ record ImageResolver(Images images) {
                             "must be mirrored or ephemeral, because cluster images are read-only templates"));
         }
         var format = reference.endsWith(".iso") ? "raw" : "qcow2";
-        if (!disk.format().isEmpty() && !disk.format().equals(format)) {
+        if (ClusterImage.isReference(reference)
+                && !disk.format().isEmpty()
+                && !disk.format().equals(format)) {
             errors.add(
                     new FieldError(
                             field + ".format",

@@ -25,7 +25,7 @@ final class NameTakenProblem {
                     "Try again once it is no longer listed: belay vm list",
                     Map.of("asDescribed", false));
         }
-        var differences = SpecDifferences.between(vm.spec(), desiredSpec);
+        var differences = SpecDifferences.between(vm.requestedSpec(), desiredSpec);
         return differences.isEmpty()
                 ? new Problem(
                         Code.NAME_TAKEN,

@@ -114,7 +114,7 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
     }
 
     private Stream<VmSpec> allSpecs() {
-        return reader.vms().stream().map(VmState.Present::spec);
+        return reader.vms().stream().flatMap(state -> state.vm().specs());
     }
 
     /** Any server may have mounted a device, even one that the VM never runs on. */

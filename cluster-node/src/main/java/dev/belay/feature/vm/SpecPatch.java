@@ -8,13 +8,18 @@ import dev.belay.http.RequestBody;
 import dev.belay.input.Amounts;
 import dev.belay.input.FieldReader;
 import dev.belay.model.FieldError;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.NicModel;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.DeviceReader;
 import dev.belay.spec.SpecReader;
 import dev.belay.spec.VmMetadataReader;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,23 +43,30 @@ record SpecPatch(
         Map<String, Integer> diskSizesMiB,
         Optional<Boolean> secureBoot2023,
         List<String> bootOrder,
+        Optional<Boolean> guestAgent,
+        List<String> newDisks,
+        List<NicConnection> nics,
         UnaryOperator<VmSpec> metadataUpdate) {
-    private record DiskSize(String disk, int sizeMiB) {}
+    private record DiskSize(String disk, int sizeMiB, boolean isNew) {}
+
+    /** The number counts from 1. The number after the last NIC's adds one. */
+    record NicConnection(int number, String bridge, Optional<Integer> vlan) {}
 
     static SpecPatch read(HttpEntity.Strict body) {
         return RequestBody.read(
                 body,
-                "cpus, memoryMiB, priority, description, tags, after, apart, bootOrder or disks (name and sizeMiB)",
+                "cpus, memoryMiB, priority, description, tags, after, apart, bootOrder, guestAgent, disks (name and sizeMiB) or nics (number, bridge and vlan)",
                 SpecPatch::read);
     }
 
     private static SpecPatch read(FieldReader fields) {
         var sizes = new HashMap<String, Integer>();
-        fields.list(
+        var disks =
+                fields.list(
                         "disks",
                         SpecReader.MAX_DISKS,
-                        element -> fields.object(element).map(SpecPatch::readDiskSize))
-                .forEach(size -> sizes.put(size.disk(), size.sizeMiB()));
+                        element -> fields.object(element).map(SpecPatch::readDiskSize));
+        disks.forEach(size -> sizes.put(size.disk(), size.sizeMiB()));
         var bootOrder = DeviceReader.readBootOrder(fields);
         if (fields.has("bootOrder") && bootOrder.isEmpty() && !fields.hasError("bootOrder")) {
             fields.addError("bootOrder", "name at least one disk or CD drive");
@@ -72,6 +84,12 @@ record SpecPatch(
                 sizes,
                 fields.flag("secureBoot2023"),
                 bootOrder,
+                fields.flag("guestAgent"),
+                disks.stream().filter(DiskSize::isNew).map(DiskSize::disk).distinct().toList(),
+                fields.list(
+                        "nics",
+                        SpecReader.MAX_NICS,
+                        element -> fields.object(element).map(SpecPatch::readNic)),
                 readMetadataUpdate(fields));
     }
 
@@ -106,11 +124,88 @@ record SpecPatch(
     private static DiskSize readDiskSize(FieldReader fields) {
         var name = fields.required("name", fields.text("name", 200), "a disk name");
         int size = fields.mebibytes("sizeMiB", 1, Amounts.MAX_DISK_MIB, Optional.empty());
+        boolean isNew = fields.flag("add", false);
+        if (isNew && !SpecReader.DEVICE_NAME_PATTERN.matcher(name).matches()) {
+            fields.addError(
+                    "name", "expected 1 to 31 letters, digits or '-', starting with a letter");
+        }
         fields.rejectUnknownFields();
-        return new DiskSize(name, size);
+        return new DiskSize(name, size, isNew);
     }
 
-    VmSpec applyTo(VmSpec spec) {
+    private static NicConnection readNic(FieldReader fields) {
+        var expected = "the name of a network bridge on the server";
+        var nic =
+                new NicConnection(
+                        fields.number("number", 1, SpecReader.MAX_NICS, Optional.empty()),
+                        fields.required(
+                                "bridge",
+                                fields.text(
+                                        "bridge",
+                                        200,
+                                        expected,
+                                        SpecReader.BRIDGE_NAME_PATTERN.asMatchPredicate()::test),
+                                expected),
+                        optionalNumber(fields, "vlan", 1, NicSpec.MAX_VLAN));
+        fields.rejectUnknownFields();
+        return nic;
+    }
+
+    /** A new device is of the same kind as the VM's first one, for which the guest has a driver. */
+    private VmSpec withNewDisks(VmSpec spec) {
+        var disks = new ArrayList<>(spec.disks());
+        var bus =
+                disks.stream()
+                        .filter(disk -> !disk.isFirmwareStorage())
+                        .map(DiskSpec::bus)
+                        .findFirst()
+                        .orElse(DiskBus.VIRTIO);
+        for (var name : newDisks) {
+            if (disks.stream().anyMatch(disk -> disk.name().equals(name))) {
+                throw invalidDisksError(
+                        "VM '%s' already has a disk '%s'".formatted(spec.name(), name));
+            }
+            int position =
+                    (int) disks.stream().takeWhile(disk -> !disk.isFirmwareStorage()).count();
+            disks.add(
+                    position,
+                    new DiskSpec(name, DiskKind.MIRRORED, Optional.empty(), "raw", 0, false, bus));
+        }
+        long sataDevices =
+                disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count()
+                        + spec.cdroms().size();
+        if (disks.size() > SpecReader.MAX_DISKS || sataDevices > SpecReader.MAX_SATA_DEVICES) {
+            throw invalidDisksError(
+                    "a VM can have at most %d disks, and %d SATA devices"
+                            .formatted(SpecReader.MAX_DISKS, SpecReader.MAX_SATA_DEVICES));
+        }
+        return spec.withDisks(disks);
+    }
+
+    private List<NicSpec> connectedNics(VmSpec spec) {
+        var result = new ArrayList<>(spec.nics());
+        for (var nic : nics) {
+            if (nic.number() == result.size() + 1) {
+                var model = result.stream().map(NicSpec::model).findFirst().orElse(NicModel.VIRTIO);
+                result.add(new NicSpec(nic.bridge(), "", Optional.empty(), model));
+            } else if (nic.number() > result.size()) {
+                throw RequestBody.invalidFieldsError(
+                        Problem.Code.INVALID_BODY,
+                        List.of(
+                                new FieldError(
+                                        "nics",
+                                        "there is no NIC %d. To add one, use the number %d"
+                                                .formatted(nic.number(), result.size() + 1))));
+            }
+            result.set(
+                    nic.number() - 1,
+                    result.get(nic.number() - 1).withConnection(nic.bridge(), nic.vlan()));
+        }
+        return result;
+    }
+
+    VmSpec applyTo(VmSpec current) {
+        var spec = newDisks.isEmpty() ? current : withNewDisks(current);
         for (var diskName : diskSizesMiB.keySet()) {
             requireResizable(spec, diskName);
         }
@@ -123,6 +218,8 @@ record SpecPatch(
                 .apply(spec)
                 .withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withBootOrder(bootOrder.isEmpty() ? spec.bootOrder() : bootOrder)
+                .withGuestAgent(guestAgent.orElse(spec.guestAgent()))
+                .withNics(connectedNics(spec))
                 .withCpus(cpus.orElse(spec.cpus()))
                 .withMemoryMiB(memoryMiB.orElse(spec.memoryMiB()))
                 .withDisks(spec.disks().stream().map(this::withNewSize).toList())

@@ -12,7 +12,6 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
-import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
@@ -48,8 +47,8 @@ record VerifyResource(ApiContext api) implements Resource {
                         startReply,
                         ReplyAwaiter.asConflict(
                                 "Check the VM's status: belay vm show %s.".formatted(vmName)));
-        return Responses.progress(
-                api.tasks().track("verifyVm", "Verify " + vmName, Optional.of(vmName), progress));
+        return api.tasks()
+                .trackAndRespond(request, "Verify " + vmName, Optional.of(vmName), progress);
     }
 
     private Reply<Source<ProgressLine, ?>> startVerification(

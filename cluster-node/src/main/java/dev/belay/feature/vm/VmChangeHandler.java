@@ -1,13 +1,20 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.Decision;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.lifecycle.ChangeSplitter;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
+import dev.belay.decision.vm.lifecycle.VmDecisionContext;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.DeviceIdentity;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.entity.Reply;
+import dev.belay.http.EntityTag;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Responses;
 import dev.belay.model.ClusterImage;
@@ -16,9 +23,16 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
+import dev.belay.spec.ChangePreview;
+import dev.belay.spec.FieldChange;
 import dev.belay.spec.HealthCheckSection;
+import dev.belay.spec.SpecFields;
+import dev.belay.spec.SpecReader;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -58,6 +72,9 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                             .toList();
             return spec.withDisks(disks)
                     .withAdopted(current.adopted())
+                    .withCloudInit(
+                            spec.cloudInit()
+                                    .map(data -> data.withDefaultInstanceIdOf(current.cloudInit())))
                     .withDefaultVapicOf(current)
                     .withDefaultNetworkRefresh(current.cloudNetwork().refreshNetwork())
                     .withScreen(
@@ -89,7 +106,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                     List.of(
                             new FieldError(
                                     "name",
-                                    "must match '%s' in the request path, but got '%s'; VMs cannot be renamed"
+                                    "must match '%s' in the request path, but got '%s'. To rename the VM: belay vm rename %1$s"
                                             .formatted(vm, change.spec().name()))));
         }
         return change;
@@ -108,39 +125,120 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     private HttpResponse validateAndSend(Present state, VmSpec requested) {
+        var validated = validate(state, requested);
+        var newState =
+                creationHandler.sender().send(state.name(), toRequest(state, validated.spec()));
+        return Responses.json(
+                202,
+                VmView.of(state.name(), newState, creationHandler.reader().view())
+                        .withWarnings(validated.warnings()));
+    }
+
+    /** Checks the change like {@link #apply}, and describes it instead of making it. */
+    HttpResponse preview(Present state, VmSpec requested) {
+        var validated = validate(state, requested);
+        var context =
+                new VmDecisionContext(Instant.now(), "preview", creationHandler.reader().view());
+        if (VmStateMachine.decide(state, context, toRequest(state, validated.spec()))
+                instanceof Decision.Rejected<?, ?>(var reason, var message)) {
+            throw new ProblemException(
+                    VmResource.toProblem(state.name(), new Reply.Refused<>(reason, message)));
+        }
+        var changes = FieldChange.between(state.vm().requestedSpec(), validated.spec());
+        var pendingFields =
+                FieldChange.between(
+                                ChangeSplitter.immediatePart(state, validated.spec()),
+                                validated.spec())
+                        .stream()
+                        .map(FieldChange::field)
+                        .toList();
+        return Responses.json(
+                200,
+                new ChangePreview(
+                        entityTag(state).value(),
+                        changes,
+                        changes.stream()
+                                .map(FieldChange::field)
+                                .filter(pendingFields::contains)
+                                .toList(),
+                        validated.warnings()));
+    }
+
+    static EntityTag entityTag(Present state) {
+        return EntityTag.of(SpecFields.toJson(state.vm().requestedSpec()));
+    }
+
+    private VmInput.Request toRequest(Present state, VmSpec spec) {
+        var base = state.vm().requestedSpec();
+        return creationHandler.reader().clusterVersion() < VmInput.ChangeOrDefer.MIN_CLUSTER_VERSION
+                ? new VmInput.ChangeSpec(spec, Optional.of(base))
+                : new VmInput.ChangeOrDefer(spec, base);
+    }
+
+    /** Returns to the running hardware. That needs no validation, because the VM has it already. */
+    HttpResponse discardPending(Present state) {
+        var newState = creationHandler.sender().send(state.name(), toRequest(state, state.spec()));
+        return Responses.json(
+                202, VmView.of(state.name(), newState, creationHandler.reader().view()));
+    }
+
+    private VmCreationHandler.ValidatedSpec validate(Present state, VmSpec requested) {
         HealthCheckSection.validate(requested)
                 .ifPresent(error -> {
                     throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, List.of(error));
                 });
-        var current = state.spec();
+        var current = state.vm().requestedSpec();
         var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!newSpec.startAfter().equals(current.startAfter())) {
             creationHandler.rejectCircularStartOrder(newSpec, List.of());
         }
         var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, newSpec, current));
         var validated = validateIfNeeded(state.vm(), newSpec);
-        requireNewIsosOnCurrentServer(state, validated.spec());
-        if (ReplicaIds.current(state).isPresent()
-                && DiskGrowth.isGrowth(current, validated.spec())) {
+        var immediate = ChangeSplitter.immediatePart(state, validated.spec());
+        requireNewIsosOnCurrentServer(state, immediate);
+        requireNewBridgesOnCurrentServers(state, immediate);
+        if (ReplicaIds.current(state).isPresent() && DiskGrowth.isGrowth(state.spec(), immediate)) {
             new DiskPreflight(creationHandler)
-                    .checkResize(state.vm(), withoutUnneededImages(state.vm(), validated.spec()));
+                    .checkResize(state.vm(), withoutUnneededImages(state.vm(), immediate));
         }
         warnings.addAll(validated.warnings());
-        var specWithWarnings =
-                ReplacedDisks.withReusedNameWarnings(
-                        state.vm(),
-                        new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
-        var newState =
-                creationHandler
-                        .sender()
-                        .send(
-                                current.name(),
-                                new VmInput.ChangeSpec(
-                                        specWithWarnings.spec(), Optional.of(current)));
-        return Responses.json(
-                202,
-                VmView.of(current.name(), newState, creationHandler.reader().view())
-                        .withWarnings(specWithWarnings.warnings()));
+        return ReplacedDisks.withReusedNameWarnings(
+                state.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
+    }
+
+    /** NICs move immediately, so a missing bridge would cut the guest off. */
+    private void requireNewBridgesOnCurrentServers(Present state, VmSpec spec) {
+        var movedNics =
+                spec.nics().stream()
+                        .filter(nic -> state.spec().nics().stream().noneMatch(nic::hasConnectionOf))
+                        .toList();
+        if (movedNics.isEmpty() || ReplicaIds.current(state).isEmpty()) {
+            return;
+        }
+        // A minimal VM, so that a problem with the real one's disks does not block the change.
+        var bootDisk = new DiskSpec("probe", DiskKind.EPHEMERAL, Optional.empty(), "raw", 1);
+        var probe =
+                VmSpec.of(spec.name(), SpecReader.MIN_MEMORY_MIB)
+                        .withDisks(List.of(bootDisk))
+                        .withNics(movedNics);
+        var reports = creationHandler.queries().checkEligibility(probe);
+        for (var replica :
+                Stream.concat(
+                                ReplicaIds.current(state).stream(),
+                                ReplicaIds.secondary(state).stream())
+                        .toList()) {
+            var problems = reports.getOrDefault(replica.server(), VmQueries.NO_RESPONSE).problems();
+            if (!problems.isEmpty()) {
+                throw new ProblemException(
+                        Code.NO_ELIGIBLE_SERVER,
+                        "Cannot reconnect the NIC on server %s. %s%s"
+                                .formatted(
+                                        replica.server(),
+                                        ReplyAwaiter.asSentence(String.join(" ", problems)),
+                                        VmResource.NOTHING_CHANGED),
+                        "Choose a bridge that all of the VM's servers have.");
+            }
+        }
     }
 
     /** ISOs are inserted immediately, so the VM's current server must have them. */
@@ -194,7 +292,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
      * changes skip validation, so they are possible even for a VM that would fail validation now.
      */
     private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec newSpec) {
-        var current = vm.spec();
+        var current = vm.requestedSpec();
         boolean hasSameRequirements =
                 withoutEjectedIsos(current, newSpec)
                         .equals(

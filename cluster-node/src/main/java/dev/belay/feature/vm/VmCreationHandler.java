@@ -311,7 +311,7 @@ record VmCreationHandler(
                 ResourceConflicts.validate(
                         spec,
                         Stream.concat(
-                                        reader.vms().stream().map(VmResources::of),
+                                        reader.vms().stream().flatMap(VmResources::allOf),
                                         batch.stream().map(VmResources::of))
                                 .toList(),
                         caller::describeVm);

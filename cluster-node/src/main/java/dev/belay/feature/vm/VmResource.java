@@ -5,6 +5,8 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
+import dev.belay.decision.vm.lifecycle.VmDecisionContext;
+import dev.belay.decision.vm.lifecycle.VmMigration;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.ResourceConflicts;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -15,6 +17,7 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
+import dev.belay.http.Json;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
@@ -22,6 +25,7 @@ import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import dev.belay.http.TaskRegistry;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.PlainText;
 import dev.belay.model.DesiredState;
@@ -30,6 +34,9 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireNames;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.spec.ChangePreview;
+import dev.belay.spec.SpecYaml;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeoutException;
@@ -58,6 +65,7 @@ public final class VmResource {
     private final EntityRequests entities;
     private final VmQueries queries;
     private final Caller caller;
+    private final TaskRegistry tasks;
     private final Optional<Admission> admission;
     private final ReplyAwaiter replyAwaiter;
     private final VmCreationHandler creationHandler;
@@ -77,6 +85,7 @@ public final class VmResource {
         this.entities = api.entities();
         this.queries = new VmQueries(api.reader(), api.servers());
         this.caller = caller;
+        this.tasks = api.tasks();
         this.replyAwaiter = api.replyAwaiter();
         this.creationHandler =
                 new VmCreationHandler(
@@ -116,6 +125,14 @@ public final class VmResource {
                 "changeVm", (vm, request) -> resourceFor.apply(request).replaceSpec(vm, request));
         routes.onWithPathParameter(
                 "adjustVm", (vm, request) -> resourceFor.apply(request).patchSpec(vm, request));
+        routes.onWithPathParameter(
+                "showSpecification",
+                (vm, request) -> resourceFor.apply(request).showSpec(vm, request));
+        routes.onWithPathParameter(
+                "discardPendingChanges",
+                (vm, request) -> resourceFor.apply(request).discardPending(vm, request));
+        routes.onWithPathParameter(
+                "renameVm", (vm, request) -> resourceFor.apply(request).rename(vm, request));
         routes.onWithPathParameter(
                 "deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
         routes.onWithPathParameter(
@@ -182,7 +199,31 @@ public final class VmResource {
         QueryParameters.parseAndValidate(request);
         var lookup = lookUpExisting(parseName(name));
         var vmView = detailedView(lookup.state(), lookup.isUpToDate());
-        return Responses.json(200, vmView, Responses.freshnessHeader(lookup.isUpToDate()));
+        return Responses.json(
+                200,
+                vmView,
+                Responses.freshnessHeader(lookup.isUpToDate()),
+                VmChangeHandler.entityTag(lookup.state()).header());
+    }
+
+    private HttpResponse showSpec(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var state = requireCurrent(parseName(name));
+        return Responses.yaml(
+                        SpecYaml.forEditing(
+                                Json.MAPPER.valueToTree(VmView.of(state, reader.view()))))
+                .addHeader(VmChangeHandler.entityTag(state).header());
+    }
+
+    private HttpResponse discardPending(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return changeHandler.discardPending(requireCurrent(parseName(name)));
+    }
+
+    private HttpResponse rename(String name, HttpRequest request) {
+        var to = QueryParameters.parseAndValidate(request, "to").text("to").orElse("");
+        return new VmRenamer(creationHandler)
+                .rename(requireCurrent(parseName(name)), parseName(to));
     }
 
     /**
@@ -239,48 +280,72 @@ public final class VmResource {
     }
 
     private HttpResponse replaceSpecOfVmNamedInBody(HttpRequest request) {
-        QueryParameters.parseAndValidate(request, Admission.OVERRIDE_PARAMETER);
+        var query = parseChangeQuery(request);
         var change = VmChangeHandler.parseRequest(request);
-        return updateSpec(change.spec().name(), change::applyTo);
+        return updateSpec(change.spec().name(), request, query, change::applyTo);
     }
 
     private HttpResponse replaceSpec(String name, HttpRequest request) {
-        QueryParameters.parseAndValidate(request, Admission.OVERRIDE_PARAMETER);
+        var query = parseChangeQuery(request);
         var vm = parseName(name);
-        return updateSpec(vm, VmChangeHandler.parseRequest(vm, request)::applyTo);
+        return updateSpec(vm, request, query, VmChangeHandler.parseRequest(vm, request)::applyTo);
     }
 
     private HttpResponse patchSpec(String name, HttpRequest request) {
-        QueryParameters.parseAndValidate(request, Admission.OVERRIDE_PARAMETER);
+        var query = parseChangeQuery(request);
         return updateSpec(
-                parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
+                parseName(name),
+                request,
+                query,
+                SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
+    }
+
+    private static QueryParameters parseChangeQuery(HttpRequest request) {
+        return QueryParameters.parseAndValidate(
+                request, Admission.OVERRIDE_PARAMETER, ChangePreview.PARAMETER);
     }
 
     private HttpResponse insertIso(String name, String driveName, HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
+        var query = QueryParameters.parseAndValidate(request);
         return updateSpec(
                 parseName(name),
+                request,
+                query,
                 CdromChange.read(driveName, (HttpEntity.Strict) request.entity())::applyTo);
     }
 
     private HttpResponse ejectIso(String name, String driveName, HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
-        return updateSpec(parseName(name), new CdromChange(driveName, Optional.empty())::applyTo);
+        var query = QueryParameters.parseAndValidate(request);
+        return updateSpec(
+                parseName(name),
+                request,
+                query,
+                new CdromChange(driveName, Optional.empty())::applyTo);
     }
 
-    private HttpResponse updateSpec(VmName vm, UnaryOperator<VmSpec> change) {
+    private HttpResponse updateSpec(
+            VmName vm, HttpRequest request, QueryParameters query, UnaryOperator<VmSpec> change) {
         caller.requireAccess(vm);
-        var lookup = lookUpExisting(vm);
-        if (!lookup.isUpToDate()) {
-            throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
-        }
-        var currentSpec = lookup.state().vm().spec();
+        var state = requireCurrent(vm);
+        VmChangeHandler.entityTag(state).requireMatch(request, "VM '%s'".formatted(vm));
+        var currentSpec = state.vm().requestedSpec();
         var desiredSpec =
                 ImageResolver.of(reader)
                         .resolve(change.apply(currentSpec), Optional.of(currentSpec));
         caller.requirePermitted(
                 desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
-        return changeHandler.apply(lookup.state(), desiredSpec);
+        return query.flag(ChangePreview.PARAMETER, false)
+                ? changeHandler.preview(state, desiredSpec)
+                : changeHandler.apply(state, desiredSpec);
+    }
+
+    /** Returns the VM's state as its entity has confirmed it. */
+    private Present requireCurrent(VmName vm) {
+        var lookup = lookUpExisting(vm);
+        if (!lookup.isUpToDate()) {
+            throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
+        }
+        return lookup.state();
     }
 
     private HttpResponse listOutdatedCopies(String name, HttpRequest request) {
@@ -289,11 +354,8 @@ public final class VmResource {
     }
 
     private OutdatedCopySurvey surveyCopies(String name) {
-        var lookup = lookUpExisting(parseName(name));
-        if (!lookup.isUpToDate()) {
-            throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
-        }
-        return OutdatedCopySurvey.take(lookup.state(), reader, queries.serverQueries());
+        return OutdatedCopySurvey.take(
+                requireCurrent(parseName(name)), reader, queries.serverQueries());
     }
 
     private HttpResponse start(String name, HttpRequest request) {
@@ -393,13 +455,20 @@ public final class VmResource {
 
     private HttpResponse switchover(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        return submitAndRespond(name, new VmInput.Switchover());
+        var response = submitAndRespond(name, new VmInput.Switchover());
+        // The request causes no event at once, so it has no audit record.
+        tasks.recordDone(request, "Request a switchover of " + name, Optional.of(parseName(name)));
+        return response;
     }
 
     private HttpResponse migrate(String name, HttpRequest request) {
         var to =
                 QueryParameters.parseAndValidate(request, "to", Admission.OVERRIDE_PARAMETER)
                         .text("to");
+        if (to.isEmpty()) {
+            return submitAndRespond(
+                    name, new VmInput.Migrate(chooseMigrationTarget(parseName(name))));
+        }
         return submitAndRespond(
                 name,
                 new VmInput.Migrate(
@@ -407,7 +476,7 @@ public final class VmResource {
                                 .filter(node -> to.filter(node.name().value()::equals).isPresent())
                                 .findFirst()
                                 .map(VmResource::requireServer)
-                                .orElseThrow(() -> noSuchServer(to))));
+                                .orElseThrow(() -> noSuchServer(to.get()))));
     }
 
     private static ServerName requireServer(NodeInfo node) {
@@ -420,14 +489,20 @@ public final class VmResource {
         return node.name();
     }
 
-    private static ProblemException noSuchServer(Optional<String> name) {
+    private static ProblemException noSuchServer(String name) {
         return ProblemException.invalidParameter(
-                name.map(text ->
-                                "There is no server '%s'."
-                                        .formatted(QueryParameters.toDisplayText(text)))
-                                .orElse("The query parameter 'to' is missing.")
+                "There is no server '%s'.".formatted(QueryParameters.toDisplayText(name))
                         + NOTHING_CHANGED,
                 TARGET_SERVER_HINT);
+    }
+
+    private ServerName chooseMigrationTarget(VmName vm) {
+        return VmMigration.chooseTarget(
+                        requireVm(vm), new VmDecisionContext(Instant.now(), "", reader.view()))
+                .orElseThrow(() ->
+                        ProblemException.conflict(
+                                "There is no other server to migrate to." + NOTHING_CHANGED,
+                                "Add a server first."));
     }
 
     private HttpResponse submitAndRespond(String name, VmInput.Request command) {
@@ -456,9 +531,14 @@ public final class VmResource {
     }
 
     private VmState submit(VmName vm, VmInput.Request request) {
+        // To clients, both kinds of change are the same request.
+        var type =
+                request instanceof VmInput.ChangeOrDefer
+                        ? VmInput.ChangeSpec.class
+                        : request.getClass();
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(
-                        "%s for vm %s".formatted(WireNames.of(request.getClass()), vm),
+                        "%s for vm %s".formatted(WireNames.of(type), vm),
                         "/api/v1/vms/" + vm,
                         retryAdvice(request),
                         !(request instanceof VmInput.Delete
@@ -468,7 +548,7 @@ public final class VmResource {
                                 || request instanceof VmInput.Switchover));
         return replyAwaiter.await(
                 requestInfo,
-                entities.request(vm, request, caller.auditRecord(request)),
+                entities.request(vm, request, caller.auditRecordForType(type)),
                 () -> entities.lookUp(vm).thenApply(lookup -> stateIfApplied(request, lookup)),
                 refusal -> toProblem(vm, refusal));
     }
@@ -490,6 +570,8 @@ public final class VmResource {
                             case VmInput.SetProtectionLevel(var level) ->
                                     present.spec().level() == level;
                             case VmInput.ChangeSpec(var spec, _) -> present.spec().equals(spec);
+                            case VmInput.ChangeOrDefer(var spec, _) ->
+                                    present.vm().requestedSpec().equals(spec);
                             case VmInput.StartFromOutdatedCopy start ->
                                     present.vm().upToDateServers().contains(start.server())
                                             && present.vm()
@@ -505,6 +587,8 @@ public final class VmResource {
                                     VmInput.BeginDiskJob _,
                                     VmInput.ReportSharedDisks _,
                                     VmInput.Delete _,
+                                    VmInput.Rename _,
+                                    VmInput.KeepHardware _,
                                     VmInput.Switchover _ ->
                                     false;
                         };
@@ -519,7 +603,7 @@ public final class VmResource {
                 .isPresent();
     }
 
-    private static Problem toProblem(VmName vm, Reply.Refused<VmState> refusal) {
+    static Problem toProblem(VmName vm, Reply.Refused<VmState> refusal) {
         var detail = ReplyAwaiter.asSentence(refusal.message()) + NOTHING_CHANGED;
         return switch (refusal.reason()) {
             case NOT_FOUND -> notFound(vm);
@@ -541,7 +625,10 @@ public final class VmResource {
 
     private static String retryAdvice(VmInput.Request request) {
         return switch (request) {
-            case VmInput.ChangeSpec _ ->
+            case VmInput.KeepHardware(var startOrStop) -> retryAdvice(startOrStop);
+            case VmInput.Rename _ ->
+                    "If the VM is gone, Belay creates it under the new name within a minute";
+            case VmInput.ChangeSpec _, VmInput.ChangeOrDefer _ ->
                     "Retrying is safe: applying the same specification again has no effect";
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
                     "Retrying is safe: if the VM was created, the retry fails with 'name-taken'";

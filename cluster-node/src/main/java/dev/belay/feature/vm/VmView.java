@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.cluster.liveness.NodeReport;
@@ -9,6 +10,7 @@ import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.decision.vm.lifecycle.PendingChanges;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -34,6 +36,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.LockstepStatistics;
+import dev.belay.spec.FieldChange;
 import dev.belay.spec.SpecFields;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
@@ -42,7 +45,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A VM as the API shows it. The JSON always contains every field, with null for absent values.
+ * A VM as the API shows it. The JSON contains every field, with null for absent values. Only an
+ * empty {@code pending} is omitted, because older nodes reject it in a specification.
  *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
@@ -56,6 +60,8 @@ import java.util.Optional;
  *     (the actor that owns the state), false if it may be stale, and empty if this was not checked
  * @param failovers the total number of failovers, excluding planned migrations
  * @param failures the number of consecutive failures
+ * @param spec includes any pending change, so that sending it back changes nothing
+ * @param pending how {@code spec} differs from the running hardware
  * @param warnings any warnings about the client's request
  */
 @RecordBuilder
@@ -81,6 +87,7 @@ public record VmView(
         boolean deleting,
         @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class)
                 Optional<VmSpec> spec,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<FieldChange> pending,
         List<String> warnings)
         implements VmViewBuilder.With {
 
@@ -135,14 +142,18 @@ public record VmView(
                         .filter(_ -> state instanceof Starting),
                 lockstepStatistics,
                 vm.epoch().value(),
-                VmExplanation.of(state, cluster),
+                VmExplanation.of(state, cluster)
+                        + PendingChanges.obstacle(vm)
+                                .map(" Its pending changes cannot be applied. %s."::formatted)
+                                .orElse(""),
                 vm.problem().map(Vm.Problem::description),
                 isUpToDate,
                 spec.firstAddress(),
                 vm.failoverCount(),
                 vm.consecutiveFailures(),
                 vm.deleting(),
-                Optional.of(spec),
+                Optional.of(vm.requestedSpec()),
+                FieldChange.between(spec, vm.requestedSpec()),
                 List.of());
     }
 
@@ -199,6 +210,7 @@ public record VmView(
                 0,
                 false,
                 Optional.empty(),
+                List.of(),
                 List.of());
     }
 

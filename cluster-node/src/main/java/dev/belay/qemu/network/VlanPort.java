@@ -72,7 +72,7 @@ public final class VlanPort {
      * Does not attach the veth pair to the server's bridge.
      */
     public static void recreateDevices(String tap, NicSpec nic) {
-        Taps.delete(devicesOf(tap));
+        deleteDevices(tap);
         if (nic.vlan().isEmpty()) {
             return;
         }
@@ -103,6 +103,10 @@ public final class VlanPort {
                 nic,
                 "vlan add dev %1$s vid %3$d pvid untagged\nvlan add dev %2$s vid %3$d\n"
                         .formatted(tap, innerEnd(tap), nic.vlan().get()));
+    }
+
+    public static void deleteDevices(String tap) {
+        Taps.delete(devicesOf(tap));
     }
 
     private static int mtu(NicSpec nic) {

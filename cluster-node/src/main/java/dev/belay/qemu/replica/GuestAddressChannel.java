@@ -39,7 +39,7 @@ record GuestAddressChannel(ByteArrayInputStream json) implements DataChannel {
         var spec = replica.spec();
         if (!spec.guestAgent()) {
             throw new HypervisorException(
-                    "VM '%s' has no guest agent; stop the VM, set 'guestAgent: yes' in its file and apply it with belay vm change -f"
+                    "VM '%s' has no guest agent; set 'guestAgent: yes' with belay vm change, and reboot the VM"
                             .formatted(spec.name()),
                     false);
         }

@@ -58,7 +58,7 @@ public final class GuestChannelFactory {
                 endpoint == GuestEndpoint.CONSOLE
                         ? "VM '%s' was started by an older Belay version without serial console input; stop and start the VM"
                                 .formatted(vm)
-                        : "VM '%s' has no screen; stop the VM, set 'screen: yes' in its file and apply it with belay vm change -f"
+                        : "VM '%s' has no screen; set 'screen: yes' with belay vm change, and reboot the VM"
                                 .formatted(vm),
                 false);
     }

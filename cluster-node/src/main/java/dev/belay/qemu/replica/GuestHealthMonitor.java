@@ -44,7 +44,7 @@ public final class GuestHealthMonitor {
     public synchronized void onColdStart() {
         watchdog = WatchdogHealth.STARTED;
         onBoot();
-        target = replica.spec().healthCheck().map(HealthCheck::target);
+        target = targetOf(replica.spec());
         lastProbe = TimeMark.now();
     }
 
@@ -73,7 +73,7 @@ public final class GuestHealthMonitor {
 
     /** Does nothing while the previous probe is still running. */
     public void probeAsync(VmSpec spec, BooleanSupplier isExcusedByCluster) {
-        startOverIfChanged(spec.healthCheck().map(HealthCheck::target));
+        startOverIfChanged(targetOf(spec));
         if (spec.healthCheck().isPresent() && isProbing.compareAndSet(false, true)) {
             Thread.ofVirtual()
                     .name("health-" + spec.name())
@@ -115,15 +115,15 @@ public final class GuestHealthMonitor {
                                                 "the guest's IP address is unknown; set healthCheck.address",
                                                 false));
         onResult(
-                check,
+                spec,
                 result instanceof GuestHealth.Failed && isExcused.getAsBoolean()
                         ? new GuestHealth.Excused()
                         : result);
     }
 
-    private synchronized void onResult(HealthCheck check, GuestHealth.Probe result) {
-        if (target.equals(Optional.of(check.target()))) {
-            health = health.after(check, result, lastProbe.elapsed());
+    private synchronized void onResult(VmSpec spec, GuestHealth.Probe result) {
+        if (target.equals(targetOf(spec))) {
+            health = health.after(spec.healthCheck().orElseThrow(), result, lastProbe.elapsed());
             lastProbe = TimeMark.now();
         }
     }
@@ -164,5 +164,14 @@ public final class GuestHealthMonitor {
         }
         hasNewExpiry = false;
         expiry = watchdog.problem(check);
+    }
+
+    /** A TCP check proves nothing about another address or network (safety rule 38). */
+    static Optional<String> targetOf(VmSpec spec) {
+        return spec.healthCheck()
+                .map(check ->
+                        check.type() == HealthCheck.Type.TCP
+                                ? check.target() + " through " + spec.nics()
+                                : check.target());
     }
 }

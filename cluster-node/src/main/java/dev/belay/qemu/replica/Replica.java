@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.ProcessId;
@@ -11,6 +12,7 @@ import dev.belay.qemu.guest.GuestPauseTracker;
 import dev.belay.qemu.guest.GuestStopMonitor;
 import dev.belay.qemu.guest.GuestSuspendHandler;
 import dev.belay.qemu.network.GuestNics;
+import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.runtime.Manifest;
@@ -30,6 +32,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,6 +73,7 @@ public final class Replica {
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final ChangeTracker changes = new ChangeTracker(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
+    private final Object networkLock = new Object();
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
 
     /** The replica's persistent record, including its spec, processes and taps. */
@@ -252,9 +256,34 @@ public final class Replica {
     }
 
     public void attachTapsToBridges() {
-        var nics = manifest.spec().nics();
-        for (var i = 0; i < nics.size(); i++) {
-            GuestNics.attach(manifest.taps().get(i), nics.get(i));
+        synchronized (networkLock) {
+            var nics = manifest.spec().nics();
+            for (var i = 0; i < nics.size(); i++) {
+                GuestNics.attach(manifest.taps().get(i), nics.get(i));
+            }
+        }
+    }
+
+    /**
+     * Moves the NICs to other bridges or VLANs. The old VLAN's devices are deleted before the
+     * manifest changes, so that {@link #repairNetwork} completes an interrupted move.
+     */
+    public void reconnectNics(List<NicSpec> nics) throws IOException {
+        synchronized (networkLock) {
+            var oldNics = spec().nics();
+            var moved =
+                    IntStream.range(0, nics.size())
+                            .filter(i -> !nics.get(i).hasConnectionOf(oldNics.get(i)))
+                            .boxed()
+                            .toList();
+            moved.forEach(i -> VlanPort.deleteDevices(taps().get(i)));
+            saveManifest(manifest.withSpec(spec().withNics(nics)));
+            for (int i : moved) {
+                VlanPort.recreateDevices(taps().get(i), nics.get(i));
+                if (!(pairRole instanceof PairRole.Secondary)) {
+                    GuestNics.attach(taps().get(i), nics.get(i));
+                }
+            }
         }
     }
 
@@ -398,9 +427,11 @@ public final class Replica {
      * skipped, because it is not on a bridge.
      */
     private Optional<String> repairNetwork() {
-        return pairRole instanceof PairRole.Secondary
-                ? Optional.empty()
-                : GuestNics.repair(manifest.taps(), manifest.spec().nics());
+        synchronized (networkLock) {
+            return pairRole instanceof PairRole.Secondary
+                    ? Optional.empty()
+                    : GuestNics.repair(manifest.taps(), manifest.spec().nics());
+        }
     }
 
     /**

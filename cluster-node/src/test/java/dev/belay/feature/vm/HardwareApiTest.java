@@ -226,9 +226,10 @@ class HardwareApiTest {
         assertThat(bootOnceFrom("rescue").raw().body()).contains("must be stopped");
         assertThat(
                         node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [root]")
-                                .raw()
-                                .body())
-                .contains("stopped to change its boot order");
+                                .body()
+                                .path("pending")
+                                .findValuesAsText("field"))
+                .containsExactly("bootOrder");
     }
 
     @Test

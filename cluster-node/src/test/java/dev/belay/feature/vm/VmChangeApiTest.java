@@ -168,12 +168,12 @@ class VmChangeApiTest {
     }
 
     @Test
-    void refusesRenameAndUnknownVm() {
+    void refusesOtherNameAndUnknownVm() {
         assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).status()).isEqualTo(404);
         createWebVm("");
         var response = sendYaml("PUT", VMS_PATH + "/shop", spec(128, 64));
         assertThat(response.status()).isEqualTo(422);
-        assertThat(errorDetail(response)).contains("name:", "'shop'", "renamed");
+        assertThat(errorDetail(response)).contains("name:", "'shop'", "belay vm rename shop");
     }
 
     @Test

@@ -8,6 +8,9 @@ import dev.belay.decision.backup.ScheduledJob;
 import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.task.ClusterTasks;
+import dev.belay.decision.task.TaskRecord;
+import dev.belay.decision.task.TaskState;
 import dev.belay.model.CalendarRetention;
 import dev.belay.model.OffsiteCopy;
 import dev.belay.model.OffsiteRepository;
@@ -15,7 +18,9 @@ import dev.belay.model.spec.HealthCheck;
 import dev.belay.server.ServerQueryHandler;
 import dev.belay.vm.VmEntity;
 
-/** Registers the Kryo types of cluster-wide features, with the class IDs 940 to 994. */
+/**
+ * Registers the Kryo types of cluster-wide features, with the class IDs 940 to 994 and from 1000.
+ */
 final class ClusterFeatureTypes {
     private ClusterFeatureTypes() {}
 
@@ -23,6 +28,7 @@ final class ClusterFeatureTypes {
         registerLinks(registry);
         registerShutdown(registry);
         registerBackupJobs(registry);
+        registerTasks(registry);
         registry.persisted(970, "cluster.state.CapacityPolicy/1", CapacityPolicy.class, since(4));
         registry.persisted(
                 971,
@@ -100,11 +106,28 @@ final class ClusterFeatureTypes {
         registry.nested(982, BackupJobs.RemoveBackupJob.class, since(4));
         registry.nested(983, BackupJobs.RunBackupJob.class, since(4));
         registry.nested(984, BackupJobs.JobAttempt.class, since(4));
+        registry.nested(991, BackupJobs.ReplaceBackupJob.class, since(4));
+        registry.nested(992, BackupJobs.ReplaceBackupTarget.class, since(4));
         registry.nested(985, NamedTarget.class, since(4));
         registry.nested(986, ScheduledJob.class, since(4));
         registry.nested(987, CalendarRetention.class, since(4));
         registry.nested(988, OffsiteRepository.class, since(4));
         registry.nested(989, OffsiteCopy.class, since(4));
         registry.message(990, "node.CopyOffsite", ServerQueryHandler.CopyOffsite.class, since(4));
+    }
+
+    private static void registerTasks(KryoTypes.Registry registry) {
+        registry.persisted(1000, "cluster.state.Tasks/1", ClusterTasks.class, since(4));
+        registry.persisted(
+                1001, "cluster.TaskReported/1", ClusterTasks.TaskReported.class, since(4));
+        registry.persisted(
+                1002,
+                "cluster.TaskCancelRequested/1",
+                ClusterTasks.TaskCancelRequested.class,
+                since(4));
+        registry.nested(1003, ClusterTasks.ReportTask.class, since(4));
+        registry.nested(1004, ClusterTasks.CancelTask.class, since(4));
+        registry.nested(1005, TaskRecord.class, since(4));
+        registry.nested(1006, TaskState.class, since(4));
     }
 }

@@ -48,6 +48,7 @@ import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.PendingChange;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -109,7 +110,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.extensible(226, SerializationDefaults.PROBLEM, 2);
         registry.nested(227, DiskHistory.EpochRange.class);
         registry.nested(228, DiskHistory.Inheritance.class);
-        registry.extensible(205, SerializationDefaults.VM, 6, 6, 6, 8);
+        registry.extensible(205, SerializationDefaults.VM, 6, 6, 6, 10);
         registry.extensible(252, SerializationDefaults.VM.intent(), 3, 4, 6);
         registry.extensible(253, SerializationDefaults.VM.failureHistory(), 4);
         registry.extensible(254, SerializationDefaults.VM.diskState(), 2);
@@ -254,6 +255,7 @@ public final class DecisionTypes implements KryoTypes {
     }
 
     private static void registerSessionTypes(Registry registry) {
+        registry.nested(847, AccessInput.MoveLogin.class, since(4));
         registry.nested(356, TokenSession.class, since(4));
         registry.nested(357, RevokeSession.class, since(4));
         registry.persisted(358, "access.SessionRevoked/1", SessionRevoked.class, since(4));
@@ -492,6 +494,16 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(835, VmInput.DiskJobFinished.class, since(4));
         registry.nested(836, VmAction.CheckDiskJob.class, since(4));
         registry.nested(839, VmInput.ReportSharedDisks.class, since(4));
+        registry.nested(840, PendingChange.class, since(4));
+        registry.nested(841, VmInput.ChangeOrDefer.class, since(4));
+        registry.nested(842, VmInput.Rename.class, since(4));
+        registry.nested(843, VmAction.ReconnectNics.class, since(4));
+        registry.persisted(844, "vm.ChangeDeferred/1", VmEvent.ChangeDeferred.class, since(4));
+        registry.persisted(845, "vm.NicsReconnected/1", VmEvent.NicsReconnected.class, since(4));
+        registry.persisted(846, "vm.VmRenamed/1", VmEvent.VmRenamed.class, since(4));
+        registry.nested(848, VmInput.KeepHardware.class, since(4));
+        registry.persisted(
+                849, "vm.PendingChangeHeld/1", VmEvent.PendingChangeHeld.class, since(4));
         registry.nested(476, VmInput.DisksGrown.class, since(3));
         registry.nested(477, VmAction.GrowDisks.class, since(3));
     }

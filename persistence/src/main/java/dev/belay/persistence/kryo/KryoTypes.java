@@ -10,7 +10,7 @@ import java.util.function.Function;
  * <p>Each class has a numeric ID that identifies it in serialized data. Never reuse an ID, or
  * existing data would be read as the wrong class. The ranges are: 0 to 99 for built-in types, 100
  * to 199 for {@code dev.belay.model}, 200 to 499 and 800 to 849 for the types of entities, and the
- * rest of 500 to 999 for messages between nodes. IDs from 1000 are unassigned.
+ * rest of 500 to 999 for messages between nodes. IDs from 1000 are for further cluster-wide state.
  *
  * <p>The cluster version determines which formats may be written. It is raised only when all nodes
  * can read the new formats.

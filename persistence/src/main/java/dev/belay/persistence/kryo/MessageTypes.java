@@ -166,6 +166,11 @@ public final class MessageTypes implements KryoTypes {
         registry.nested(873, SharedDiskReport.class, since(4));
         registry.message(
                 874, "node.WriteSharedDisk", ServerQueryHandler.WriteSharedDisk.class, since(4));
+        registry.message(
+                876, "node.GetCopiedLoad", ServerQueryHandler.GetCopiedLoad.class, since(4));
+        registry.message(
+                877, "node.GetLatestLoad", ServerQueryHandler.GetLatestLoad.class, since(4));
+        registry.message(878, "node.LatestLoad", ServerQueryHandler.LatestLoad.class, since(4));
         registry.nested(875, SharedDiskCopy.class, since(4));
         registry.message(562, "node.RemoveDisk", ServerQueryHandler.RemoveDisk.class);
         registry.message(563, "node.DiskRemoved", ServerQueryHandler.RemovalResult.class);

@@ -46,6 +46,9 @@ import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.task.ClusterTasks;
+import dev.belay.decision.task.TaskRecord;
+import dev.belay.decision.task.TaskState;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -924,6 +927,35 @@ class StoredTypesTest {
         samples.put(
                 "cluster.ShutdownShortened/1",
                 new ClusterShutdown.ShutdownShortened(TIMESTAMP, within));
+        var task =
+                new TaskRecord(
+                        7,
+                        ALPHA,
+                        Optional.of("ada"),
+                        "backUpVm",
+                        "Back up web",
+                        Optional.of(new VmName("web")),
+                        TIMESTAMP,
+                        TaskState.RUNNING,
+                        40,
+                        "slow");
+        samples.put("cluster.state.Tasks/1", new ClusterTasks(List.of(task), List.of(7L)));
+        samples.put("cluster.TaskReported/1", new ClusterTasks.TaskReported(TIMESTAMP, task));
+        samples.put(
+                "cluster.TaskCancelRequested/1",
+                new ClusterTasks.TaskCancelRequested(TIMESTAMP, 7));
+        samples.put("vm.PendingChangeHeld/1", new VmEvent.PendingChangeHeld(TIMESTAMP));
+        var plainSpec = VmSpec.of(new VmName("shop"), 256);
+        samples.put(
+                "vm.ChangeDeferred/1",
+                new VmEvent.ChangeDeferred(TIMESTAMP, Optional.of(plainSpec)));
+        samples.put(
+                "vm.VmRenamed/1", new VmEvent.VmRenamed(TIMESTAMP, plainSpec, Optional.empty()));
+        samples.put(
+                "vm.NicsReconnected/1",
+                new VmEvent.NicsReconnected(
+                        TIMESTAMP,
+                        List.of(new NicSpec("br1", "52:54:00:00:00:01", Optional.empty()))));
         samples.put("cluster.state.CapacityPolicy/1", new CapacityPolicy(true));
         samples.put(
                 "cluster.CapacityPolicySet/1",

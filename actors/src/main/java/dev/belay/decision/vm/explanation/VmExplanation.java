@@ -319,11 +319,13 @@ public final class VmExplanation {
             case Stopping s ->
                     s.kill()
                             ? "Force-stopping on server " + s.replicaId().server() + "."
-                            : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: belay vm %s %s --kill"
+                            : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: %s %s --kill"
                                     .formatted(
                                             s.replicaId().server(),
                                             s.spec().shutdown().seconds(),
-                                            s.vm().shouldRun() ? "reboot" : "stop",
+                                            s.vm().shouldRun()
+                                                    ? "belay vm reboot"
+                                                    : "belay vm stop",
                                             vmName(s));
             case FailingOver s when LateWrites.arePossible(s.vm()) ->
                     "Server %1$s is down, and the shared storage cannot reject writes that it may still send. The VM waits until the server returns or is confirmed to be off. If you are certain that it is powered off, confirm that once it is fenced (if you are wrong, the disk may be corrupted): 'belay server confirm-off %1$s --yes-i-checked'."

@@ -62,7 +62,7 @@ public final class DiskGrowth {
                                         current.disks().get(i), requested.disks().get(i)));
     }
 
-    private static boolean isUnchangedOrGrown(DiskSpec current, DiskSpec requested) {
+    static boolean isUnchangedOrGrown(DiskSpec current, DiskSpec requested) {
         return current.equals(requested)
                 || (current.kind() == DiskKind.MIRRORED
                         && !current.isFirmwareStorage()

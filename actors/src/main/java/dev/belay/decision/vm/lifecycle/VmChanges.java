@@ -6,9 +6,11 @@ import static dev.belay.decision.Decision.unsupported;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -38,31 +40,40 @@ final class VmChanges {
             Present state, VmDecisionBuilder builder, VmInput.ChangeSpec change) {
         var vm = state.vm();
         var requested = change.spec();
-        if (vm.deleting()) {
-            return conflict("VM '%s' is being deleted".formatted(requested.name()));
-        }
-        if (requested.equals(vm.spec())) {
+        if (!vm.deleting() && requested.equals(vm.spec())) {
             return VmDecisionBuilder.ignored("no change");
         }
-        if (change.baseSpec().filter(baseSpec -> !baseSpec.equals(vm.spec())).isPresent()) {
-            return conflict(
-                    "VM '%s' was just changed by someone else. Review it and try again"
-                            .formatted(requested.name()));
-        }
-        if (contradictsLibvirtDefinition(vm.spec(), requested)) {
-            return unsupported(
-                    "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
-                            .formatted(requested.name()));
-        }
-        var levelRejection = VmLevels.checkChange(vm.spec(), requested, builder.context().view());
-        if (levelRejection.isPresent()) {
-            return levelRejection.get();
+        boolean isBaseCurrent = change.baseSpec().stream().allMatch(vm.spec()::equals);
+        var rejection = check(vm, requested, isBaseCurrent, builder.view());
+        if (rejection.isPresent()) {
+            return rejection.get();
         }
         return switch (state) {
             case Stopped _ -> changeWhileStopped(builder, requested);
             case Waiting _ -> changeWhileStopped(builder, requested);
             default -> changeWhileRunning(state, builder, requested);
         };
+    }
+
+    /** Returns a rejection that does not depend on whether the VM is running. */
+    static Optional<Decision.Rejected<VmEvent, VmAction>> check(
+            Vm vm, VmSpec requested, boolean isBaseCurrent, ClusterView view) {
+        if (vm.deleting()) {
+            return Optional.of(conflict("VM '%s' is being deleted".formatted(requested.name())));
+        }
+        if (!isBaseCurrent) {
+            return Optional.of(
+                    conflict(
+                            "VM '%s' was just changed by someone else. Review it and try again"
+                                    .formatted(requested.name())));
+        }
+        if (contradictsLibvirtDefinition(vm.spec(), requested)) {
+            return Optional.of(
+                    unsupported(
+                            "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
+                                    .formatted(requested.name())));
+        }
+        return VmLevels.checkChange(vm.spec(), requested, view);
     }
 
     /**
@@ -179,7 +190,7 @@ final class VmChanges {
      * Returns the names of the changed settings that need a restart. Such a setting is either
      * visible to the guest or sent to the server only when the VM starts.
      */
-    private static List<String> changesRequiringRestart(VmSpec current, VmSpec requested) {
+    static List<String> changesRequiringRestart(VmSpec current, VmSpec requested) {
         var fields = new ArrayList<String>();
         addUnlessEqual(fields, "memory", current.memoryMiB() == requested.memoryMiB());
         addUnlessEqual(fields, "CPUs", current.cpus() == requested.cpus());

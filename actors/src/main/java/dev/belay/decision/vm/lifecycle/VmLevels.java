@@ -148,7 +148,11 @@ public final class VmLevels {
         if (spec.level() == level) {
             return VmDecisionBuilder.ignored("level is already %s".formatted(level));
         }
-        var rejection = checkRequirements(spec, level, builder.context().view());
+        var rejection =
+                checkRequirements(spec, level, builder.view())
+                        .or(() ->
+                                checkRequirements(
+                                        state.vm().requestedSpec(), level, builder.view()));
         if (rejection.isPresent()) {
             return rejection.get();
         }

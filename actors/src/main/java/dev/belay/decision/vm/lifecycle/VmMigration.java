@@ -4,6 +4,7 @@ import static dev.belay.decision.Decision.conflict;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
@@ -21,13 +22,14 @@ import dev.belay.model.ServerName;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Handles a user's request to migrate a VM to a specific server. Once the request is stored, the
  * migration proceeds as if the VM's server were being evacuated (see {@link EvacuationPolicy}),
  * except that only the requested server is eligible as the target.
  */
-final class VmMigration {
+public final class VmMigration {
     private VmMigration() {}
 
     static Decision<VmEvent, VmAction> onRequest(
@@ -36,7 +38,7 @@ final class VmMigration {
         var replicaId = runningReplica(state);
         if (replicaId.isEmpty() || !vm.shouldRun()) {
             return reject(
-                    "VM '%s' is not running. To control where it starts, set its 'placement'"
+                    "VM '%s' is not running, or is shutting down. To control where it starts, set its 'placement'"
                             .formatted(vm.spec().name()));
         }
         if (replicaId.get().server().equals(target)) {
@@ -50,6 +52,25 @@ final class VmMigration {
                                 "Cannot migrate VM '%s' to server %s: %s"
                                         .formatted(vm.spec().name(), target, reason)))
                 .orElseGet(() -> recordRequest(state, context, Optional.of(target)));
+    }
+
+    /**
+     * Returns the best other server, preferring the one that has the disks already. If none can
+     * take the VM, a request for the returned server is refused with the reason.
+     */
+    public static Optional<ServerName> chooseTarget(Present state, VmDecisionContext context) {
+        var source = ReplicaIds.current(state).map(ReplicaId::server);
+        var candidates =
+                Stream.concat(
+                                ReplicaIds.secondary(state).map(ReplicaId::server).stream(),
+                                ServerEligibility.rankServers(state.spec(), context.view())
+                                        .map(ClusterView.ServerView::name))
+                        .filter(server -> !source.equals(Optional.of(server)))
+                        .toList();
+        return candidates.stream()
+                .filter(server -> !(onRequest(state, context, server) instanceof Decision.Rejected))
+                .findFirst()
+                .or(() -> candidates.stream().findFirst());
     }
 
     private static Optional<ReplicaId> runningReplica(Present state) {

@@ -52,7 +52,8 @@ public final class VmPendingActions {
                                 actionsForState(state),
                                 VmSolo.pendingActions(present.vm()),
                                 VmGuestEvents.pendingActions(present),
-                                DiskJobs.pendingActions(present.vm()))
+                                DiskJobs.pendingActions(present.vm()),
+                                PendingChanges.pendingActions(present))
                         .flatMap(List::stream)
                         .distinct()
                         .toList()

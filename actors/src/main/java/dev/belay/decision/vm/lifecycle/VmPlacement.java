@@ -41,6 +41,7 @@ final class VmPlacement {
             VmDecisionBuilder builder,
             List<PlacementRefusal> priorRefusals,
             boolean placeImmediately) {
+        PendingChanges.applyIfDue(builder);
         var vm = builder.vm();
         if (vm.deleting() || vm.desired() == DesiredState.STOPPED) {
             return finishStop(builder);
@@ -155,6 +156,7 @@ final class VmPlacement {
             return builder.addEvent(new VmEvent.VmDeleted(context.at(), builder.vm().epoch()));
         }
         builder.addEvent(new VmEvent.VmStopped(context.at()));
+        PendingChanges.applyAfterStop(builder);
         var revert = builder.vm().intent().revert();
         revert.ifPresent(_ -> builder.addEvent(new VmEvent.VmReverted(context.at())));
         return revert.filter(Vm.Revert::startAfterRevert).isPresent()

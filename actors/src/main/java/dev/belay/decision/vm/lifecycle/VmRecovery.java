@@ -308,6 +308,13 @@ public final class VmRecovery {
         if (reasonToLeave.isPresent()) {
             return placeElsewhere(builder, lastReplicaId, reasonToLeave.get());
         }
+        if (PendingChanges.isDue(builder.vm())) {
+            // The new hardware needs its own reservation, and may not fit this server.
+            return VmPlacement.placeOrStop(
+                    builder.addAction(
+                            new VmAction.Release(lastReplicaId.server(), lastReplicaId.epoch())),
+                    List.of());
+        }
         return VmPlacement.grantStart(
                 builder,
                 new ReplicaId(

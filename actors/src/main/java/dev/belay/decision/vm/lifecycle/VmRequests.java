@@ -29,6 +29,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.CdromSpec;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
  * Handles user requests for an existing VM, such as start, stop or revert to a snapshot. A VM "goes
@@ -39,8 +40,19 @@ final class VmRequests {
 
     static Decision<VmEvent, VmAction> decide(
             Present state, VmDecisionContext context, VmInput.Request request) {
+        return decide(state, context, request, UnaryOperator.identity());
+    }
+
+    /** Calls {@code onRecorded} once a start or stop is recorded, and before it is carried out. */
+    private static Decision<VmEvent, VmAction> decide(
+            Present state,
+            VmDecisionContext context,
+            VmInput.Request request,
+            UnaryOperator<VmDecisionBuilder> onRecorded) {
         var name = state.name();
         return switch (request) {
+            case VmInput.KeepHardware(var startOrStop) ->
+                    decide(state, context, startOrStop, PendingChanges::hold);
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
                     new Rejected<>(
                             Reason.EXISTS,
@@ -57,11 +69,21 @@ final class VmRequests {
             // These requests would either cancel the pending revert or be overwritten by it.
             case VmInput.Start _,
                     VmInput.ChangeSpec _,
+                    VmInput.ChangeOrDefer _,
+                    VmInput.Rename _,
                     VmInput.SetProtectionLevel _,
                     VmInput.Revert _
                     when state.vm().intent().revert().isPresent() ->
                     conflict(
                             "VM '%s' is being reverted. Wait until it has stopped".formatted(name));
+            case VmInput.ChangeSpec _, VmInput.Rename _, VmInput.Revert _, VmInput.UndoRevert _
+                    when state.vm().pendingChange().isPresent() ->
+                    conflict(PendingChanges.conflictReason(state.vm()).orElseThrow());
+            case VmInput.ChangeOrDefer change ->
+                    ChangeSplitter.changeOrDefer(
+                            state, new VmDecisionBuilder(context, state), change);
+            case VmInput.Rename rename ->
+                    VmRename.decide(state, new VmDecisionBuilder(context, state), rename);
             case VmInput.Revert revert ->
                     revert(state, new VmDecisionBuilder(context, state), revert);
             case VmInput.UndoRevert undo ->
@@ -72,12 +94,13 @@ final class VmRequests {
                     conflict("VM '%s' is being deleted".formatted(name));
             case VmInput.Start _ when state.vm().desired() == DesiredState.RUNNING ->
                     VmDecisionBuilder.ignored("start already requested");
-            case VmInput.Start _ -> start(new VmDecisionBuilder(context, state));
+            case VmInput.Start _ -> start(new VmDecisionBuilder(context, state), onRecorded);
             case VmInput.StartFromOutdatedCopy start ->
                     OutdatedCopyStart.decide(state, new VmDecisionBuilder(context, state), start);
             case VmInput.StartFromCd(var drive) ->
                     startFromCd(new VmDecisionBuilder(context, state), drive);
-            case VmInput.Stop(var kill) -> stop(state, new VmDecisionBuilder(context, state), kill);
+            case VmInput.Stop(var kill) ->
+                    stop(state, new VmDecisionBuilder(context, state), kill, onRecorded);
             case VmInput.SetProtectionLevel(var level) ->
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
             case VmInput.BeginDiskJob(var job) -> DiskJobs.onJobStarted(state, context, job);
@@ -96,11 +119,15 @@ final class VmRequests {
         };
     }
 
-    private static Decision<VmEvent, VmAction> start(VmDecisionBuilder builder) {
+    private static Decision<VmEvent, VmAction> start(
+            VmDecisionBuilder builder, UnaryOperator<VmDecisionBuilder> onRecorded) {
         boolean wasStopped = builder.state() instanceof Stopped;
-        builder.addEvent(
-                new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
-        return (wasStopped ? VmPlacement.placeOrStop(builder, List.of()) : builder).build();
+        var recorded =
+                onRecorded.apply(
+                        builder.addEvent(
+                                new VmEvent.DesiredStateChanged(
+                                        builder.at(), DesiredState.RUNNING, false)));
+        return (wasStopped ? VmPlacement.placeOrStop(recorded, List.of()) : recorded).build();
     }
 
     private static Decision<VmEvent, VmAction> startFromCd(
@@ -139,7 +166,9 @@ final class VmRequests {
                     "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait"
                             .formatted(spec.name()));
         }
-        return start(builder.addEvent(new VmEvent.SpecChanged(builder.at(), bootOnceSpec)));
+        return start(
+                builder.addEvent(new VmEvent.SpecChanged(builder.at(), bootOnceSpec)),
+                UnaryOperator.identity());
     }
 
     /**
@@ -147,7 +176,10 @@ final class VmRequests {
      * follow.
      */
     private static Decision<VmEvent, VmAction> stop(
-            Present state, VmDecisionBuilder builder, boolean kill) {
+            Present state,
+            VmDecisionBuilder builder,
+            boolean kill,
+            UnaryOperator<VmDecisionBuilder> onRecorded) {
         var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::startAfterRevert);
         if (revertWithRestart.isPresent()) {
             return builder.addEvent(
@@ -159,7 +191,8 @@ final class VmRequests {
         if (isStopRequested && !(kill && canEscalateToKill(state))) {
             return VmDecisionBuilder.ignored("stop already requested");
         }
-        return beginStop(state, recordStopRequest(builder, state.vm().deleting()), kill);
+        return beginStop(
+                state, onRecorded.apply(recordStopRequest(builder, state.vm().deleting())), kill);
     }
 
     private static Decision<VmEvent, VmAction> revert(

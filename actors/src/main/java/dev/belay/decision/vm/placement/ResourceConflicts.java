@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Detects disk files and MAC addresses that another VM already uses. Such conflicts typically arise
@@ -40,6 +41,13 @@ public final class ResourceConflicts {
             return vm instanceof Stopped
                     ? new VmResources(resources.spec().withDisks(List.of()), resources.servers())
                     : resources;
+        }
+
+        /** Includes what the VM will use after its pending change. */
+        public static Stream<VmResources> allOf(Present vm) {
+            return Stream.concat(
+                    Stream.of(of(vm)),
+                    vm.vm().pendingChange().stream().map(pending -> of(pending.spec())));
         }
 
         private static VmResources of(Vm vm) {
@@ -89,7 +97,7 @@ public final class ResourceConflicts {
                 }
             }
         }
-        return errors;
+        return errors.stream().distinct().toList();
     }
 
     /** Returns another VM that uses a disk of {@code vm}. Stopped VMs are ignored. */
@@ -138,7 +146,9 @@ public final class ResourceConflicts {
      * Each bridge counts as a separate network, so a MAC address may be reused on another bridge.
      */
     private static boolean hasSameMacAndBridge(NicSpec nic, NicSpec other) {
-        return nic.bridge().equals(other.bridge()) && nic.mac().equalsIgnoreCase(other.mac());
+        return !nic.mac().isEmpty()
+                && nic.bridge().equals(other.bridge())
+                && nic.mac().equalsIgnoreCase(other.mac());
     }
 
     private static Optional<String> diskConflict(

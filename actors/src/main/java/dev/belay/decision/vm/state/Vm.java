@@ -12,6 +12,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
@@ -38,6 +39,7 @@ import java.util.stream.Stream;
  * @param epoch the sequence number of the latest replica
  * @param jobs the long-running jobs that are reading the VM's disks
  * @param sharedDisks what the servers last found out about the shared storage
+ * @param nicsReconnectedAt replicas up to this epoch may have started with other bridges or VLANs
  */
 @RecordBuilder
 public record Vm(
@@ -48,7 +50,9 @@ public record Vm(
         @WireName("second") PeerState peerState,
         @WireName("trouble") Optional<Problem> problem,
         List<DiskJob> jobs,
-        SharedDiskStatus sharedDisks)
+        SharedDiskStatus sharedDisks,
+        Optional<PendingChange> pendingChange,
+        Epoch nicsReconnectedAt)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -71,7 +75,9 @@ public record Vm(
                 peerState,
                 problem,
                 List.of(),
-                SharedDiskStatus.SAFE);
+                SharedDiskStatus.SAFE,
+                Optional.empty(),
+                Epoch.NONE);
     }
 
     /**
@@ -221,6 +227,36 @@ public record Vm(
         return intent.spec();
     }
 
+    /** Returns the specification with any pending change. Further changes start from it. */
+    public VmSpec requestedSpec() {
+        return pendingChange.map(PendingChange::spec).orElseGet(this::spec);
+    }
+
+    /** Returns the current specification and any pending one. */
+    public Stream<VmSpec> specs() {
+        return Stream.concat(Stream.of(spec()), pendingChange.stream().map(PendingChange::spec));
+    }
+
+    Vm withPendingSpec(Optional<VmSpec> pendingSpec) {
+        boolean isDue = pendingChange.filter(PendingChange::isDue).isPresent();
+        boolean isHeld = pendingChange.filter(PendingChange::isHeld).isPresent();
+        return withPendingChange(pendingSpec.map(next -> new PendingChange(next, isDue, isHeld)));
+    }
+
+    Vm withPendingChangeDue(boolean isDue) {
+        return withPendingChange(
+                pendingChange.map(pending -> new PendingChange(pending.spec(), isDue, false)));
+    }
+
+    Vm withPendingChangeHeld() {
+        return withPendingChange(
+                pendingChange.map(pending -> new PendingChange(pending.spec(), false, true)));
+    }
+
+    Vm withReconnectedNics(List<NicSpec> nics) {
+        return withSpec(spec().withNics(nics)).withNicsReconnectedAt(epoch);
+    }
+
     public DesiredState desired() {
         return intent.desired();
     }
@@ -335,6 +371,7 @@ public record Vm(
 
     public Vm withLevel(ProtectionLevel level) {
         return assumingLevel(level)
+                .withPendingSpec(pendingChange.map(pending -> pending.spec().withLevel(level)))
                 .withPeerState(peerState.withPairingAttempts(PairingAttempts.NONE));
     }
 

@@ -16,6 +16,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -45,6 +46,26 @@ public sealed interface VmEvent extends JournalEvent {
      * The VM's spec was replaced. A running guest sees only the changes that can be applied live.
      */
     record SpecChanged(Instant at, VmSpec spec) implements VmEvent {}
+
+    /** The VM gets this spec at its next requested start. An empty one ends the pending change. */
+    record ChangeDeferred(Instant at, Optional<VmSpec> spec) implements VmEvent {}
+
+    /** The stop or start that was just requested does not apply the pending change. */
+    record PendingChangeHeld(Instant at) implements VmEvent {}
+
+    /** The running guest's NICs move to other bridges or VLANs. */
+    record NicsReconnected(Instant at, List<NicSpec> nics) implements VmEvent {
+        public NicsReconnected {
+            nics = List.copyOf(nics);
+        }
+    }
+
+    /**
+     * The VM is about to be deleted, and created again with this spec.
+     *
+     * @param disks the mirrored disks that the new VM inherits, if they hold data
+     */
+    record VmRenamed(Instant at, VmSpec spec, Optional<OrphanedDisks> disks) implements VmEvent {}
 
     @WireName("DesireChanged")
     record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting)

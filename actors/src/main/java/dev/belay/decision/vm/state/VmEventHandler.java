@@ -117,9 +117,22 @@ public final class VmEventHandler {
                                     DiskChange.withInheritedDisks(vm, orphanedDisks, renamedFrom),
                                     vm.spec()));
             case VmEvent.SpecChanged(_, var spec) -> withVm(state, DiskChange.apply(vm, spec));
+            case VmEvent.ChangeDeferred(_, var spec) -> withVm(state, vm.withPendingSpec(spec));
+            case VmEvent.NicsReconnected(_, var nics) ->
+                    withVm(state, vm.withReconnectedNics(nics));
+            case VmEvent.PendingChangeHeld _ -> withVm(state, vm.withPendingChangeHeld());
+            case VmEvent.VmRenamed _ -> state;
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
+                // A start that only cancels a postponed stop leaves the guest running.
+                boolean isRestart =
+                        desired == DesiredState.RUNNING
+                                && (state instanceof Stopping
+                                        || state instanceof FailingOver
+                                        || state instanceof Stopped);
                 var updatedVm =
-                        vm.withDesiredState(desired, deleting).withProblem(Optional.empty());
+                        vm.withDesiredState(desired, deleting)
+                                .withProblem(Optional.empty())
+                                .withPendingChangeDue(isRestart);
                 yield state instanceof Stopped && desired == DesiredState.RUNNING
                         ? new Waiting(updatedVm, List.of())
                         : withVm(state, updatedVm);
@@ -167,7 +180,9 @@ public final class VmEventHandler {
             // (safety rule 20).
             case VmEvent.StartGranted(_, var replicaId) ->
                     new Starting(
-                            vm.withGrantedEpoch(replicaId.epoch()).withProblem(Optional.empty()),
+                            vm.withGrantedEpoch(replicaId.epoch())
+                                    .withProblem(Optional.empty())
+                                    .withPendingChangeDue(false),
                             replicaId);
             case VmEvent.VmStarted(_, var replicaId, _) ->
                     new Running(

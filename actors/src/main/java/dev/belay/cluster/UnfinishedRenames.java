@@ -1,0 +1,27 @@
+package dev.belay.cluster;
+
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.model.VmName;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Tracks the VMs that a rename has deleted, but not created again. This class is thread-safe. */
+public final class UnfinishedRenames {
+    private final Map<VmName, VmEvent.VmRenamed> byOldName = new ConcurrentHashMap<>();
+
+    public void apply(VmName vm, VmEvent event) {
+        switch (event) {
+            case VmEvent.VmRenamed renamed -> byOldName.put(vm, renamed);
+            case VmEvent.VmCreated created -> {
+                byOldName.remove(vm);
+                byOldName.values().removeIf(renamed -> renamed.spec().equals(created.spec()));
+            }
+            case VmEvent.DisksInherited inherited -> inherited.from().ifPresent(byOldName::remove);
+            default -> {}
+        }
+    }
+
+    public Map<VmName, VmEvent.VmRenamed> byOldName() {
+        return Map.copyOf(byOldName);
+    }
+}

@@ -1,0 +1,8 @@
+package dev.belay.decision.task;
+
+public enum TaskState {
+    RUNNING,
+    DONE,
+    FAILED,
+    CANCELED
+}

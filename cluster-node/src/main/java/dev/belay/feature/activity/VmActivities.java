@@ -1,0 +1,311 @@
+package dev.belay.feature.activity;
+
+import dev.belay.decision.Failover;
+import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.task.TaskState;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.http.ReplyAwaiter;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.spec.FieldChange;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** Describes what happens to VMs, and follows each start, stop and migration to its result. */
+final class VmActivities {
+    private enum Goal {
+        RUN,
+        STOP,
+        MIGRATE
+    }
+
+    private record Unfinished(Activity activity, Goal goal, Optional<ServerName> target) {}
+
+    private final ActivityEntries entries;
+    private final Map<String, VmState> states = new HashMap<>();
+    private final Map<String, Unfinished> unfinished = new HashMap<>();
+    private final Set<VmSpec> renamedSpecs = new HashSet<>();
+
+    VmActivities(ActivityEntries entries) {
+        this.entries = entries;
+    }
+
+    void add(Commit commit) {
+        var name = commit.entityName();
+        var before = states.getOrDefault(name, VmEventHandler.INITIAL_STATE);
+        var after = before;
+        for (var event : commit.events()) {
+            after = VmEventHandler.apply(after, (VmEvent) event);
+        }
+        states.put(name, after);
+        if (before instanceof Present previous) {
+            describe(commit, previous, after);
+        } else if (after instanceof Present created && !renamedSpecs.remove(created.spec())) {
+            var activity = activity(commit, "Create " + name);
+            if (created.vm().shouldRun()) {
+                begin(activity, Goal.RUN, Optional.empty());
+            } else {
+                entries.put(activity);
+            }
+        }
+        var open = unfinished.get(name);
+        if (open != null) {
+            follow(open, commit, after);
+        }
+    }
+
+    private static Activity activity(Commit commit, String text) {
+        return commit.toActivity(Activity.Subject.VM, commit.entityName(), text);
+    }
+
+    private void describe(Commit commit, Present before, VmState after) {
+        var name = commit.entityName();
+        var requestType = commit.audit().map(AuditRecord::requestType).orElse("");
+        switch (requestType) {
+            case "Change" -> describeChange(commit, before.vm(), ((Present) after).vm());
+            case "Protect" ->
+                    entries.put(
+                            activity(
+                                    commit,
+                                    "Set the protection level of %s to %s"
+                                            .formatted(
+                                                    name,
+                                                    ((Present) after)
+                                                            .spec()
+                                                            .level()
+                                                            .name()
+                                                            .toLowerCase(Locale.ROOT))));
+            case "Start" -> describeStart(commit, "Start " + name);
+            case "StartFromCd" ->
+                    describeStart(commit, "Start %s from its CD drive".formatted(name));
+            case "StartFromOutdatedCopy" ->
+                    describeStart(commit, "Start %s from an outdated copy".formatted(name));
+            case "Stop" -> {
+                boolean isKill =
+                        commit.find(VmEvent.StopBegan.class)
+                                .filter(VmEvent.StopBegan::kill)
+                                .isPresent();
+                begin(
+                        activity(commit, (isKill ? "Power off " : "Shut down ") + name),
+                        Goal.STOP,
+                        Optional.empty());
+            }
+            case "Delete" -> begin(activity(commit, "Delete " + name), Goal.STOP, Optional.empty());
+            case "Move" -> describeMigration(commit);
+            case "UndoRevert" -> entries.put(activity(commit, "Undo the last revert of " + name));
+            case "Rename" -> {
+                var spec = commit.find(VmEvent.VmRenamed.class).orElseThrow().spec();
+                renamedSpecs.add(spec);
+                entries.put(
+                        commit.toActivity(
+                                Activity.Subject.VM,
+                                spec.name().value(),
+                                "Rename %s to %s".formatted(name, spec.name())));
+            }
+            // A revert is a task, and has that task's entry.
+            default -> describeOwnDecision(commit, before);
+        }
+        if (!requestType.equals("Change") && commit.has(VmEvent.ChangeDeferred.class)) {
+            var changes =
+                    FieldChange.describe(
+                            FieldChange.between(before.spec(), before.vm().requestedSpec()));
+            // The commit's own offset may be taken by the request that stopped the VM.
+            entries.put(
+                    new Activity(
+                            commit.offset() + 1,
+                            commit.at(),
+                            Optional.empty(),
+                            Activity.Subject.VM,
+                            name,
+                            "Apply the pending changes of %s: %s".formatted(name, changes),
+                            TaskState.DONE,
+                            ""));
+        }
+    }
+
+    private void describeChange(Commit commit, Vm before, Vm after) {
+        var name = commit.entityName();
+        var changes = FieldChange.between(before.requestedSpec(), after.requestedSpec());
+        var pendingFields =
+                FieldChange.between(after.spec(), after.requestedSpec()).stream()
+                        .map(FieldChange::field)
+                        .toList();
+        var waiting =
+                changes.stream().map(FieldChange::field).filter(pendingFields::contains).toList();
+        var text =
+                changes.isEmpty()
+                        ? "Change " + name
+                        : "Change %s: %s".formatted(name, FieldChange.describe(changes));
+        boolean isDiscard =
+                before.pendingChange().isPresent() && after.requestedSpec().equals(before.spec());
+        entries.put(
+                activity(commit, isDiscard ? "Discard the pending changes of " + name : text)
+                        .withResult(
+                                TaskState.DONE,
+                                waiting.isEmpty()
+                                        ? ""
+                                        : "Takes effect at the next start: %s."
+                                                .formatted(String.join(", ", waiting))));
+    }
+
+    /** A reboot is a stop that the same user follows with a start before it is over. */
+    private void describeStart(Commit commit, String text) {
+        var activity = activity(commit, text);
+        var open = unfinished.get(commit.entityName());
+        if (open != null
+                && open.goal() == Goal.STOP
+                && open.activity().user().equals(activity.user())) {
+            var verb = open.activity().text().startsWith("Power off") ? "Reset " : "Reboot ";
+            activity = open.activity().withText(verb + commit.entityName());
+            unfinished.remove(commit.entityName());
+        }
+        begin(activity, Goal.RUN, Optional.empty());
+    }
+
+    private void describeMigration(Commit commit) {
+        var name = commit.entityName();
+        var target =
+                commit.find(VmEvent.MigrationRequested.class)
+                        .flatMap(VmEvent.MigrationRequested::to);
+        if (target.isPresent()) {
+            begin(
+                    activity(commit, "Migrate %s to %s".formatted(name, target.get())),
+                    Goal.MIGRATE,
+                    target);
+        } else {
+            entries.put(activity(commit, "Cancel the migration of " + name));
+        }
+    }
+
+    private void describeOwnDecision(Commit commit, Present before) {
+        var name = commit.entityName();
+        if (commit.has(VmEvent.GuestPoweredOff.class)) {
+            entries.put(activity(commit, "Stop %s, because its guest powered off".formatted(name)));
+        }
+        commit.find(VmEvent.FailoverEnded.class)
+                .map(VmEvent.FailoverEnded::report)
+                .filter(report -> !report.isPlanned() || !unfinished.containsKey(name))
+                .ifPresent(report -> entries.put(describe(commit, before, report)));
+        commit.find(VmEvent.ProblemBegan.class)
+                .filter(_ -> before.vm().problem().isEmpty())
+                .ifPresent(problem ->
+                        entries.put(
+                                activity(commit, "Check " + name)
+                                        .withResult(
+                                                TaskState.FAILED,
+                                                ReplyAwaiter.asSentence(problem.description()))));
+    }
+
+    private static Activity describe(Commit commit, Present before, Failover report) {
+        var name = commit.entityName();
+        var cause = ReplyAwaiter.asSentence("Cause: " + report.cause());
+        if (report.to().isEmpty()) {
+            return activity(
+                            commit,
+                            "Restart %s after a failure on %s".formatted(name, report.from()))
+                    .withResult(TaskState.CANCELED, cause);
+        }
+        var to = report.to().get();
+        if (report.isPlanned() && !to.equals(report.from())) {
+            return activity(commit, "Migrate %s from %s to %s".formatted(name, report.from(), to))
+                    .withResult(TaskState.DONE, cause);
+        }
+        if (before instanceof VmState.GoingSolo && to.equals(report.from())) {
+            return activity(
+                            commit,
+                            "Keep %s running on %s without its secondary".formatted(name, to))
+                    .withResult(TaskState.DONE, cause);
+        }
+        var text =
+                to.equals(report.from())
+                        ? "Restart %s on %s".formatted(name, to)
+                        : "Fail over %s from %s to %s".formatted(name, report.from(), to);
+        double seconds = report.duration().orElse(Duration.ZERO).toMillis() / 1000.0;
+        return activity(commit, text)
+                .withResult(
+                        TaskState.DONE,
+                        String.format(Locale.ROOT, "It took %.1f s. %s", seconds, cause));
+    }
+
+    private void begin(Activity activity, Goal goal, Optional<ServerName> target) {
+        var replaced = unfinished.put(activity.name(), new Unfinished(activity, goal, target));
+        if (replaced != null) {
+            entries.put(
+                    replaced.activity()
+                            .withResult(TaskState.CANCELED, "A later request replaced it."));
+        }
+    }
+
+    private void follow(Unfinished open, Commit commit, VmState state) {
+        var activity =
+                switch (open.goal()) {
+                    case RUN -> followStart(open.activity(), commit, state);
+                    case STOP ->
+                            open.activity()
+                                    .withResult(
+                                            isGone(state) ? TaskState.DONE : TaskState.RUNNING, "");
+                    case MIGRATE -> followMigration(open, state);
+                };
+        entries.put(activity);
+        if (activity.result() != TaskState.RUNNING) {
+            unfinished.remove(activity.name());
+        }
+    }
+
+    private static boolean isGone(VmState state) {
+        return state instanceof VmState.Absent
+                || (state instanceof VmState.Stopped stopped && !stopped.vm().deleting());
+    }
+
+    private static Activity followStart(Activity activity, Commit commit, VmState state) {
+        if (!(state instanceof Present present) || state instanceof VmState.Stopped) {
+            return activity.withResult(TaskState.CANCELED, "");
+        }
+        var server =
+                ReplicaIds.current(present)
+                        .filter(replica -> ReplicaIds.isInService(present, replica));
+        if (server.isPresent() && !(state instanceof VmState.Starting)) {
+            return activity.withResult(
+                    TaskState.DONE, "Running on %s.".formatted(server.get().server()));
+        }
+        return commit.find(VmEvent.StartFailed.class)
+                .map(failure ->
+                        activity.withResult(
+                                TaskState.FAILED,
+                                ReplyAwaiter.asSentence(failure.reason()) + " Belay retries."))
+                .orElseGet(() ->
+                        activity.withResult(
+                                TaskState.RUNNING,
+                                state instanceof VmState.Waiting ? "Waiting for a server." : ""));
+    }
+
+    private static Activity followMigration(Unfinished open, VmState state) {
+        if (state instanceof Present present
+                && (present.vm().migrationTarget().isPresent()
+                        || present.vm().failover().isPresent())) {
+            return open.activity().withResult(TaskState.RUNNING, "");
+        }
+        var server =
+                state instanceof Present present
+                        ? ReplicaIds.current(present).map(ReplicaId::server)
+                        : Optional.<ServerName>empty();
+        return server.equals(open.target())
+                ? open.activity().withResult(TaskState.DONE, "")
+                : open.activity()
+                        .withResult(
+                                TaskState.FAILED,
+                                server.map("It is still on %s."::formatted)
+                                        .orElse("It is no longer running."));
+    }
+}
