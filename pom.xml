@@ -51,6 +51,9 @@
     <!-- xterm.js: a terminal for guests' serial consoles. -->
     <npm.xterm>@xterm/xterm@6.0.0</npm.xterm>
     <npm.xterm.sha512>4d0c037501adc300edfb67202832e7d0845a4b162ed6d4948e029aad20e450cd193624915c5a63c44b2f73f66073992ae68989f95d1af3f908336583dec30e62</npm.xterm.sha512>
+    <!-- Checks the accessibility of the console in the browser tests; deployment/setup/axe.sh fetches it. -->
+    <npm.axe>axe-core@4.14.1</npm.axe>
+    <npm.axe.sha512>1477dafa598d8d065f273d6af302aa203c02e83131707b7fa648cd41bd3d6b734f8c22a0dab86ee6a6f64b8afbe804b214d36db85a2826965edfb3a0b9d546b5</npm.axe.sha512>
   </properties>
 
   <!-- Every dependency of every module is named here once, with its reason. Modules repeat no version. -->

@@ -11,6 +11,7 @@
 #   need_tunnel  BELAY_WIREGUARD_GO
 #   need_nut     BELAY_NUT
 #   need_backup  BELAY_SEAWEEDFS
+#   need_browser BELAY_AXE
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
 #   need_xen     BELAY_XEN
 #   need_storage BELAY_STORAGE, BELAY_CEPH
@@ -72,7 +73,11 @@ need_backup() {
   export BELAY_SEAWEEDFS
 }
 
-need_browser() { need_packages chromium chromedriver:chromium-driver; }
+need_browser() {
+  need_packages chromium chromedriver:chromium-driver
+  BELAY_AXE=${BELAY_AXE:-$("$belay_deployment/setup/axe.sh")} || exit
+  export BELAY_AXE
+}
 
 # A guest of real programs, and what their clients are here.
 need_programs() {

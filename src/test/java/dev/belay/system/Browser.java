@@ -159,12 +159,31 @@ final class Browser implements AutoCloseable {
 
     /**
      * Clicks the link, button or option whose text starts with {@code label}, once it is clickable.
+     * Opens its menu first, if it is in one.
      */
     void click(String label) {
         var xpath =
                 "(//dialog[@open] | //body[not(.//dialog[@open])])//*[self::a or self::button or self::option][starts-with(normalize-space(), '%s')]"
                         .formatted(label);
-        poll().untilAsserted(() -> post(findElementUrl("xpath", xpath) + "/click", Map.of()));
+        var menuXpath =
+                "(%s)[1]/ancestor::details[@class='menu' and not(@open)]/summary".formatted(xpath);
+        poll().untilAsserted(() -> {
+            if (!post(sessionUrl + "/elements", Map.of("using", "xpath", "value", menuXpath))
+                    .isEmpty()) {
+                post(findElementUrl("xpath", menuXpath) + "/click", Map.of());
+            }
+            post(findElementUrl("xpath", xpath) + "/click", Map.of());
+        });
+    }
+
+    void clickElement(String selector) {
+        poll().untilAsserted(
+                        () -> post(findElementUrl("css selector", selector) + "/click", Map.of()));
+    }
+
+    /** Opens a tab of a VM's page. */
+    void openTab(String id) {
+        clickElement(".tabs a[href$='/%s']".formatted(id));
     }
 
     /** Types the text into the named field, replacing its content. */
@@ -298,7 +317,7 @@ final class Browser implements AutoCloseable {
 
     /**
      * Saves a screenshot for each width and color scheme, and asserts that the page is never wider
-     * than the window.
+     * than the window, that axe-core finds no violation, and that it shows no route.
      */
     void saveScreenshots(String name) throws IOException {
         Files.createDirectories(SCREENSHOT_DIRECTORY);
@@ -310,8 +329,27 @@ final class Browser implements AutoCloseable {
                 assertThat(evaluate("document.documentElement.scrollWidth").asInt())
                         .as("the width of %s", file)
                         .isLessThanOrEqualTo(width);
+                // Two of the four combinations cover both layouts and both color schemes.
+                if ((width == PHONE_WIDTH) == colorScheme.equals("dark")) {
+                    assertThat(accessibilityViolations())
+                            .as("axe-core's findings in %s", file)
+                            .isEmpty();
+                }
             }
         }
+        assertThat(visibleText("body")).as(name).doesNotContain("/api/v1");
+    }
+
+    private List<String> accessibilityViolations() throws IOException {
+        if (!evaluate("'axe' in window").asBoolean()) {
+            var axe = Files.readString(Path.of(Objects.requireNonNull(System.getenv("BELAY_AXE"))));
+            sendDevToolsCommand("Runtime.evaluate", Map.of("expression", axe));
+        }
+        return evaluate(
+                        "axe.run({resultTypes: ['violations']}).then((result) => result.violations.flatMap((rule) => rule.nodes.map((node) => `${rule.id}: ${node.html}`)))")
+                .valueStream()
+                .map(JsonNode::asText)
+                .toList();
     }
 
     void attachFile(Path file) {

@@ -164,12 +164,14 @@ class ConsoleLabTest {
         browser.fill("tags", "prod, Büro");
         browser.click("Save");
         browser.awaitText("dl", "160 MiB", "<img src=x>", "Büro");
+        browser.openTab("devices");
         browser.submitDialogAndAwaitClose("Resize", "sizeMiB", "96M");
         browser.awaitText("#devices", "mirrored, 96 MiB");
 
         browser.submitDialogAndAwaitClose("Start");
         browser.awaitText("h1", "shop is protected");
         var originalServer = cluster.serverOf("shop");
+        browser.click("Summary");
         browser.submitDialogAndAwaitClose("Migrate");
         browser.awaitText(".failover", "migrated from " + originalServer, "s total");
         browser.click("Change protection level…");

@@ -86,7 +86,9 @@ class ConsoleWorkflowsTest {
 
         browser.click("new");
         browser.awaitText("h1", "new is protected");
+        browser.openTab("devices");
         browser.submitDialogAndAwaitClose("Eject");
+        browser.openTab("backups");
         browser.submitDialogAndAwaitClose("Take snapshot", "as", "first");
         browser.submitDialogAndAwaitClose("Revert");
         awaitDiskPathAndProtection("/snapshots/");
@@ -95,16 +97,26 @@ class ConsoleWorkflowsTest {
         awaitDiskPathAndProtection(directory.toString());
         browser.submitDialogAndAwaitClose("Schedule");
         browser.awaitText("#backups", "daily at 03:00", "Last backup");
-        browser.awaitTrue("document.querySelectorAll('load-graph canvas').length === 4");
         browser.saveScreenshots("backups");
         browser.submitDialogAndAwaitClose("Remove schedule");
+        browser.openTab("load");
+        browser.awaitTrue("document.querySelectorAll('load-graph canvas').length === 4");
+        browser.saveScreenshots("load");
 
-        browser.click("Events");
+        browser.click("Activity");
+        browser.awaitText(
+                "#log",
+                "Add image debian",
+                "Create new",
+                "cdroms[install].image removed",
+                "Back up new",
+                "Remove the backup schedule of new");
         browser.fill("text", "revert");
         browser.click("Filter");
+        browser.clickElement("[name=internal]");
         browser.awaitText(".events", "VM reverted");
         assertThat(browser.visibleText(".events")).doesNotContain("VM created");
-        browser.saveScreenshots("activity");
+        browser.saveScreenshots("events");
         browser.click("Storage");
         browser.awaitText("main", "root of new", "GiB free");
         browser.saveScreenshots("storage");
@@ -121,6 +133,7 @@ class ConsoleWorkflowsTest {
         guest.appendLineToDisk("kept");
         browser.click("files");
         browser.awaitText("h1", "files is protected");
+        browser.openTab("backups");
         browser.submitDialogAndAwaitClose("Schedule", "to", directory.toString());
         browser.awaitText("#backups", "Last backup");
         browser.submitDialogAndAwaitClose("Take snapshot", "as", "pre");
@@ -147,7 +160,7 @@ class ConsoleWorkflowsTest {
         browser.awaitTrue("!document.querySelector('dialog[open]')");
 
         browser.click("Backups");
-        browser.awaitText("#schedules", "No backups are scheduled");
+        browser.awaitText("#schedules", "No VM has a schedule");
         browser.click("Show backups");
         browser.awaitText("#backups", "pre", "Full backup");
         browser.saveScreenshots("deleted-vm");
@@ -186,6 +199,7 @@ class ConsoleWorkflowsTest {
         browser.saveScreenshots("import");
 
         browser.click("Open old");
+        browser.openTab("devices");
         browser.submitDialogAndAwaitClose("Add disk", "name", "data", "sizeMiB", "32M");
         browser.awaitText("#devices", "Disk data", "32 MiB");
         browser.submitDialogAndAwaitClose("Add CD drive");

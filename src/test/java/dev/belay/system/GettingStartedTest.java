@@ -89,8 +89,9 @@ class GettingStartedTest {
     }
 
     private static void exerciseAdminPage(Browser browser) throws IOException {
-        browser.click("Administration");
+        browser.click("Nodes");
         assertThat(submitAndReadResult(browser, "Add server")).startsWith("belay join 10.98.0.11");
+        browser.click("Administration");
         assertThat(submitAndReadResult(browser, "Create token", "name", "metrics"))
                 .hasSizeGreaterThan(20);
         assertThat(submitAndReadResult(browser, "Add user", "name", "guest"))

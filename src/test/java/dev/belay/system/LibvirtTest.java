@@ -229,9 +229,10 @@ class LibvirtTest {
         var vm = AdoptedVm.install(cluster, "mail", IMAGE_DIRECTORY, "");
         vm.runBelayVmCommand("alpha", "adopt --mirror");
         try (var browser = new Browser(directory)) {
-            browser.open(LAB.lab().apiUri("witness").resolve("/#/vm/mail"));
-            browser.awaitText("#devices", "belay vm change mail --from-libvirt");
+            browser.open(LAB.lab().apiUri("witness").resolve("/#/vm/mail/devices"));
+            browser.awaitText("#devices", "Reload from libvirt");
             assertThat(browser.visibleText("main")).doesNotContain("Serial console", "Add disk");
+            browser.click("Summary");
             browser.click("Edit…");
             browser.awaitText("dialog", "Memory and CPUs are set in libvirt.");
             browser.fill("description", "Mail server");
@@ -250,7 +251,7 @@ class LibvirtTest {
             browser.submitDialogAndAwaitClose("Power off");
             browser.awaitText("h1", "mail is stopped");
             browser.click("Delete…");
-            browser.awaitText("dialog", "belay vm release mail");
+            browser.awaitText("dialog", "Release to libvirt");
             browser.saveScreenshots("adopted-delete");
             browser.click("Delete");
             browser.awaitText("h1", "mail not found");

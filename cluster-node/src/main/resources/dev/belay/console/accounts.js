@@ -38,14 +38,18 @@ export const changePassword = () => button('Change password', {
   result: () => html`<p>Your password was changed.</p>`,
 });
 
+/** Otherwise anyone who reaches an open cluster could lock its owners out. */
+export const firstAccountHint = () => html`<section id="users"><h2>Users</h2>
+  <p>No users yet. Only root on a server can create the first one, with <code>belay user add NAME --role admin</code>. After that, you manage users and API tokens here.</p></section>`;
+
 export const users = () => html`<section id="users"><h2>Users</h2>
   ${loaded('users', (/** @type {(Account & {invitedUntil: ?string})[]} */ all) => items(all.map((user) => item(
     user.name,
     `${rights(user)}${user.invitedUntil ? `, invited until ${time(user.invitedUntil)}` : ''}`,
     html`${button('Reset password', {
-      title: `Reset the password of ${user.name}`, text: 'The user is logged out, and needs a new invitation code.', path: `users/${user.name}/reset`, result: invitation,
+      title: `Reset the password of ${user.name}`, text: 'The user is logged out, and needs a new invitation code.', path: `users/${user.name}/reset`, isDangerous: true, result: invitation,
     })} ${button('Remove user', { title: `Remove ${user.name}?`, text: 'The user is logged out immediately.', method: 'DELETE', path: `users/${user.name}` })}`,
-  )), 'No users. Root adds the first one on a server: belay user add NAME --role admin'))}
+  )), 'No users yet. Once there is one, everybody has to log in, so begin with an admin.'))}
   <p class="actions">${button('Add user', { title: 'Add a user', text: 'The user chooses a password.', path: 'users', inputs: INPUTS, body, result: invitation })}</p></section>`;
 
 export const tokens = () => html`<section id="tokens"><h2>API tokens</h2>

@@ -1,4 +1,5 @@
-// The page with tasks and the event log.
+// The page with the running tasks, the activity log and the internal events.
+import { activityLog } from './activity-log.js';
 import { loaded } from './background.js';
 import { html, nothing } from './lit-html.js';
 import { headline } from './overview.js';
@@ -9,11 +10,11 @@ import { plural, time } from './words.js';
 
 /** @typedef {{offset: number, name: string, at: ?string, event: {type: string, what?: string, who?: string}}} LogEvent */
 
-const RECENT_TASKS = 5;
 /** The API filters within a range of the log, so a filter searches the largest one. */
 const RANGE = { unfiltered: 50, filtered: 1000 };
 
 let filter = { by: '', text: '' };
+let showsEvents = false;
 /** The offset after the shown range; null: it follows the log. @type {?number} */
 let end = null;
 
@@ -24,19 +25,20 @@ export function view(/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
   const running = tasks.filter(isRunning).length + syncing.length;
   return html`
     ${headline('quiet', running ? '◔' : '–', running ? `${plural(running, 'task')} running` : 'No tasks are running',
-    `This list has all syncs and migrations, and the tasks that were started through ${overview.node}.`)}
+    'Tasks, syncs and changes on all nodes.')}
     ${items([
     ...syncing.map((vm) => item(`Copy ${vm.name} to ${vm.secondary}`, 'Sync or live migration', progress(vm.percent ?? 0))),
-    ...tasks.filter((task, i) => i < RECENT_TASKS || isRunning(task)).map((task) => taskItem(task, me)),
+    ...tasks.filter(isRunning).map((task) => taskItem(task, me)),
   ], '')}
-    <h2>Event log</h2>
+    <h2>Activity log</h2>
     <form class="filters" @submit=${search}>
       <label>VM or server <input name="name" .value=${name} autocapitalize="off"></label>
       <label>User <input name="by" .value=${filter.by} autocapitalize="off"></label>
-      <label>Containing <input name="text" .value=${filter.text} placeholder="such as failover"></label>
+      <label>Containing <input name="text" .value=${filter.text} placeholder="such as snapshot"></label>
       <button>Filter</button>
+      <label class="switch"><input type="checkbox" name="internal" .checked=${showsEvents} @change=${() => { showsEvents = !showsEvents; redraw(); }}> Show internal events</label>
     </form>
-    ${log(name)}`;
+    ${showsEvents ? log(name) : activityLog({ name, ...filter })}`;
 }
 
 function search(/** @type {SubmitEvent} */ event) {

@@ -6,27 +6,32 @@ import * as backups from './backups-page.js';
 import { close, cluster, follow, look, open } from './cluster.js';
 import * as importing from './import.js';
 import { html, nothing, render } from './lit-html.js';
+import { completeMove, fragmentWithLogin, prepareMove } from './login-move.js';
 import * as newVm from './new-vm.js';
+import * as nodes from './nodes.js';
 import { dialog } from './orders.js';
 import * as overview from './overview.js';
+import { explain } from './remedies.js';
 import * as screen from './screen.js';
 import * as server from './server.js';
+import { sidebar } from './sidebar.js';
 import * as storage from './storage.js';
 import * as terminal from './terminal.js';
-import { mayOrder, nodeLinks } from './ui.js';
+import { nodeLinks } from './ui.js';
+import * as vms from './vm-table.js';
 import * as vm from './vm.js';
 import * as whatIf from './what-if.js';
 import { time } from './words.js';
 
-const pages = { '': overview, activity, admin, backups, import: importing, new: newVm, storage, vm, screen, server, terminal, 'what-if': whatIf };
+const pages = { '': overview, activity, admin, backups, import: importing, new: newVm, nodes, storage, vm, vms, screen, server, terminal, 'what-if': whatIf };
 
-/** What the address asks for: a page, and the name of a VM or node. */
+/** What the address asks for: a page, the name of a VM or node, and a tab. */
 function asked() {
-  const [, page = '', name = ''] = location.hash.split('/');
+  const [, page = '', name = '', tab = ''] = location.hash.split('/');
   try {
-    return { page: Object.hasOwn(pages, page) ? page : '', name: decodeURIComponent(name) };
+    return { page: Object.hasOwn(pages, page) ? page : '', name: decodeURIComponent(name), tab };
   } catch {
-    return { page: '', name: '' };
+    return { page: '', name: '', tab: '' };
   }
 }
 
@@ -39,8 +44,9 @@ function needs() {
 let drawn = location.hash;
 
 function draw() {
-  const { page, name } = asked();
+  const { page, name, tab } = asked();
   const { answers } = cluster;
+  prepareMove(answers?.me);
   const isThere = answers && Object.entries(needs()).every(([what, path]) => cluster.paths[what] === path);
   // The page before this one stays, dimmed, until there is something to show.
   const isLoading = Boolean(!isThere && answers && cluster.isHeard && !cluster.problem);
@@ -48,21 +54,12 @@ function draw() {
   if (isLoading) return;
   const isStale = !cluster.isHeard || answers?.overview.status.health === 'UNKNOWN';
   document.title = name ? `${name} – Belay` : 'Belay';
+  const connection = isStale ? html`<b>✕ ${cluster.isHeard ? 'no quorum' : 'disconnected'}</b>` : html`<i></i> ${answers?.overview.node ?? ''}`;
   render(
-    html`<header>
-        <a class="brand" href="#/"><img src="console/icon.svg" alt="" width="22" height="22"> Belay</a>
-        <nav aria-label="Pages">
-          <a href="#/" aria-current=${page === '' ? 'page' : nothing}>Overview</a>
-          <a href="#/what-if/${answers?.overview.nodes[0]?.name ?? ''}" aria-current=${page === 'what-if' ? 'page' : nothing}>What if</a>
-          ${[['storage', 'Storage'], ['backups', 'Backups'], ['activity', 'Activity'], ['admin', 'Administration']].map(([to, label]) => html`<a href="#/${to}" aria-current=${page === to ? 'page' : nothing}>${label}</a>`)}
-          ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>Create VM</a>` : nothing}
-        </nav>
-        ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name === 'token-file' ? nothing : answers.me.name}</button>` : nothing}
-        <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ ${cluster.isHeard ? 'no quorum' : 'disconnected'}</b>`}</span>
-      </header>
+    html`${sidebar(answers, { page, connection, logout })}
       <main class=${isStale && !cluster.problem ? 'stale' : ''}>
         ${old(answers?.overview)}
-        ${cluster.problem ? refused(cluster.problem) : isThere ? pages[page].view({ ...answers, name }) : html`<p class="soft">${answers ? 'No data is available for this page.' : 'Loading…'}</p>`}
+        ${cluster.problem ? refused(cluster.problem) : isThere ? pages[page].view({ ...answers, name, tab }) : html`<p class="soft">${answers ? 'No data is available for this page.' : 'Loading…'}</p>`}
       </main>
       ${dialog(answers?.me)}`,
     document.body,
@@ -81,15 +78,15 @@ function old(known) {
   return html`<div class="old" role="alert">
     ${cluster.isHeard ? nothing : html`<b>This node is not responding.</b>`}
     ${known ? html`The data below is from ${time(new Date(cluster.at).toISOString())} or earlier.` : nothing}
-    ${known ? html`Try another node: ${nodeLinks(known.nodes.filter((node) => node.name !== known.node))}.` : nothing}
+    ${known ? html`Try another node: ${nodeLinks(known.nodes.filter((node) => node.name !== known.node), fragmentWithLogin())}.` : nothing}
   </div>`;
 }
 
 function refused({ status, detail, hint, accounts, refusal }) {
   if (status !== 401) {
-    return html`${overview.headline('bad', '✕', 'Request failed', detail)}<p>${hint}</p>`;
+    return html`${overview.headline('bad', '✕', 'Request failed', explain(detail))}<p>${explain(hint)}</p>`;
   }
-  const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint}</p>` : nothing;
+  const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint.replace(/(:| An admin can look up user names:) belay .*/, '.').replace('..', '.')}</p>` : nothing;
   return accounts
     ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your Belay username and password.')}
       <form class="token" @submit=${login}>
@@ -143,5 +140,6 @@ addEventListener('hashchange', () => {
   draw();
   look();
 });
+await completeMove();
 draw();
 follow(needs, draw);

@@ -9,10 +9,10 @@ const REFRESH_MS = 10_000;
 /** @type {Map<string, {value?: any, problem?: Problem, askedAt: number, isPending: boolean}>} */
 const cache = new Map();
 
-function entry(/** @type {string} */ path) {
+function entry(/** @type {string} */ path, refreshMs = REFRESH_MS) {
   const known = cache.get(path) ?? { askedAt: 0, isPending: false };
   cache.set(path, known);
-  if (!known.isPending && Date.now() - known.askedAt > REFRESH_MS) {
+  if (!known.isPending && Date.now() - known.askedAt > refreshMs) {
     Object.assign(known, { askedAt: Date.now(), isPending: true });
     get(path)
       .then((value) => ({ value, problem: undefined }), (problem) => ({ problem: problem.status ? problem : undefined }))
@@ -27,9 +27,9 @@ function entry(/** @type {string} */ path) {
 /** Returns the latest answer for a path below api/v1, if there is one yet. */
 export const latest = (/** @type {string} */ path) => entry(path).value;
 
-/** @type {<T>(path: string, view: (value: T) => unknown) => unknown} */
-export const loaded = (path, view) => {
-  const { value, problem } = entry(path);
+/** @type {<T>(path: string, view: (value: T) => unknown, refreshMs?: number) => unknown} */
+export const loaded = (path, view, refreshMs) => {
+  const { value, problem } = entry(path, refreshMs);
   return problem ? refusal(problem) : value ? view(value) : html`<p class="soft">Loading…</p>`;
 };
 

@@ -1,8 +1,11 @@
 // The sections of the backups page that show jobs, their targets, and the VMs without a backup.
+import { send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
-import { button } from './orders.js';
+import { button, given, plain } from './orders.js';
+import { explain } from './remedies.js';
 import { item, items, operatesAllVms } from './ui.js';
-import { time } from './words.js';
+import { plural, time } from './words.js';
+/** @import { Input, Values } from './orders.js' */
 /** @import { Session } from './types.js' */
 
 /**
@@ -14,36 +17,90 @@ import { time } from './words.js';
  * @typedef {{vm: string, hasBackup: boolean, reason: string}} MissingVm
  */
 
+/** Longer lists are collapsed. */
+const SHOWN = 5;
+
 /** @type {(jobs: Job[], targets: Target[], missing: MissingVm[], me: Session) => unknown} */
 export const jobSections = (jobs, targets, missing, me) => html`
-  <section id="missing"><h2>VMs without regular backups</h2>
-    ${items(missing.map(missingItem), 'Every VM has a backup, and a job or schedule.')}</section>
   <section id="jobs"><h2>Jobs</h2>
-    ${items(jobs.map((job) => jobItem(job, me)), 'There are no backup jobs. To add one, run: belay backup job set')}</section>
+    ${items(jobs.map((job) => jobItem(job, targets, me)), targets.length ? 'There are no backup jobs.' : 'There are no backup jobs. A job needs a target.')}
+    ${operatesAllVms(me) && targets.length ? html`<p class="actions">${editJob(targets, jobs)}</p>` : nothing}</section>
   <section id="targets"><h2>Targets</h2>
-    ${items(targets.map(targetItem), 'There are no targets. To add one, run: belay backup target set')}</section>`;
+    ${items(targets.map((target) => targetItem(target, me)), 'There are no targets.')}
+    ${me.role === 'ADMIN' ? html`<p class="actions">${editTarget(targets)}</p>` : nothing}</section>
+  <section id="missing"><h2>VMs without regular backups</h2>
+    ${items(missing.slice(0, SHOWN).map(missingItem), 'Every VM has a backup, and a job or schedule.')}
+    ${missing.length > SHOWN ? html`<details><summary>${missing.length - SHOWN} more</summary>${items(missing.slice(SHOWN).map(missingItem), '')}</details>` : nothing}</section>`;
 
 const missingItem = (/** @type {MissingVm} */ { vm, hasBackup, reason }) =>
-  item(vm, `${hasBackup ? 'It has a backup.' : 'It has no backup.'} ${reason}`, html`<a class="button" href="#/vm/${vm}">Open VM</a>`);
+  item(html`<a href="#/vm/${vm}/backups">${vm}</a>`, `${hasBackup ? 'It has a backup.' : 'It has no backup.'} ${reason}`);
 
-const targetItem = (/** @type {Target} */ { name, directory, repository }) =>
-  item(name, `${directory}, ${repository ? `copied to ${repository}` : 'without an off-site copy'}`, nothing);
+/** @type {(target: Target, me: Session) => unknown} */
+const targetItem = (target, me) => item(
+  target.name,
+  `${target.directory}, ${target.repository ? `copied to ${target.repository}` : 'without an off-site copy'}`,
+  me.role === 'ADMIN' ? html`${editTarget([], target)}
+    ${button('Remove target', { title: `Remove ${target.name}?`, text: 'Its backups are kept.', method: 'DELETE', path: `backup-targets/${target.name}` })}` : nothing,
+);
 
-/** @type {(job: Job, me: Session) => unknown} */
-const jobItem = (job, me) => item(
+/** @type {(job: Job, targets: Target[], me: Session) => unknown} */
+const jobItem = (job, targets, me) => item(
   job.name,
   html`${job.tag ? `VMs tagged ${job.tag}` : 'All VMs'} to ${job.target},
     ${job.everyHours === 24 ? 'daily at' : `every ${job.everyHours} h from`} ${job.at} (${job.zone}).
     Keeps the last ${job.keepLast}, and ${job.keepDaily} daily, ${job.keepWeekly} weekly and ${job.keepMonthly} monthly.
-    ${job.vms.length ? job.vms.map(resultLine) : html`<span class="refusal">It selects no VM.</span>`}`,
-  operatesAllVms(me) ? jobButtons(job.name) : nothing,
+    ${job.vms.length ? results(job.vms) : html`<span class="refusal">It selects no VM.</span>`}`,
+  operatesAllVms(me) ? html`
+    ${button('Run now', { title: `Run ${job.name} now?`, text: 'Its VMs are backed up one at a time.', path: `backup-jobs/${job.name}/run` })}
+    ${editJob(targets, [], job)}
+    ${button('Remove job', { title: `Remove ${job.name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `backup-jobs/${job.name}` })}` : nothing,
 );
 
-const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed }) => html`<br><a href="#/vm/${vm}">${vm}</a>:
-  ${saved ? `saved ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}.
-  ${failed ? html`<span class="refusal">✕ Failed: ${failed.remark}</span>` : nothing}
-  ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${copyFailed.remark}</span>` : nothing}`;
+/** Failures are always shown. */
+function results(/** @type {VmResult[]} */ vms) {
+  if (vms.length <= SHOWN) return vms.map(resultLine);
+  const failures = vms.filter(({ failed, copyFailed }) => failed || copyFailed);
+  return html`${failures.map(resultLine)}<details><summary>${vms.filter(({ saved }) => saved).length} of ${plural(vms.length, 'VM')} saved</summary>
+    ${vms.filter((vm) => !failures.includes(vm)).map(resultLine)}</details>`;
+}
 
-const jobButtons = (/** @type {string} */ name) => html`
-  ${button('Run now', { title: `Run ${name} now?`, text: 'Its VMs are backed up one at a time.', path: `backup-jobs/${name}/run` })}
-  ${button('Remove job', { title: `Remove ${name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `backup-jobs/${name}` })}`;
+const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
+  ${saved ? `saved ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}.
+  ${failed ? html`<span class="refusal">✕ Failed: ${explain(failed.remark)}</span>` : nothing}
+  ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${explain(copyFailed.remark)}</span>` : nothing}</div>`;
+
+/**
+ * The dialog that adds or changes a job or target.
+ *
+ * @type {(kind: string, text: string, inputs: Input[], taken: {name: string}[], existing?: {name: string}) => unknown}
+ */
+const settingsButton = (kind, text, inputs, taken, existing) => button(existing ? `Edit ${kind}` : `Add ${kind}`, {
+  title: existing ? `Edit ${existing.name}` : `Add a backup ${kind}`, label: 'Save', text,
+  inputs: [
+    { label: 'Name', name: 'name', now: existing?.name, isFixed: Boolean(existing), isRequired: true },
+    ...inputs.map((input) => (existing ? { ...input, now: `${/** @type {Values} */ (existing)[input.name] ?? ''}` } : input)),
+  ],
+  run: async ({ name, ...values }) => (taken.some((other) => other.name === name)
+    ? { problem: { detail: `There is already a ${kind} named ${name}.`, hint: 'Choose another name.' } }
+    : send('PUT', `backup-${kind}s/${encodeURIComponent(name)}`, given(values))),
+});
+
+/** @type {(taken: Target[], target?: Target) => unknown} */
+const editTarget = (taken, target) => settingsButton('target', 'Use storage that all servers share, such as an NFS mount.', [
+  { label: 'Directory on the servers', name: 'directory', placeholder: 'such as /backup', isRequired: true },
+  { label: 'restic repository for an off-site copy', name: 'repository', placeholder: 'none' },
+  { label: 'File on the servers with its credentials', name: 'credentials', placeholder: 'such as /etc/belay/offsite.env' },
+], taken, target);
+
+/** @type {(targets: Target[], taken: Job[], job?: Job) => unknown} */
+const editJob = (targets, taken, job) => settingsButton('job', 'A new or changed job runs at once.', [
+  { label: 'Target', name: 'target', choices: () => plain(targets.map(({ name }) => name)) },
+  { label: 'Only VMs with this tag', name: 'tag', placeholder: 'all VMs' },
+  { label: 'Interval', name: 'everyHours', now: '24', choices: () => [24, 12, 8, 6, 4, 3, 2, 1].map((hours) => [`${hours}`, hours === 24 ? 'Daily' : `Every ${plural(hours, 'hour')}`]) },
+  { label: 'Time', name: 'at', type: 'time', now: '03:00' },
+  { label: 'Time zone', name: 'zone', now: Intl.DateTimeFormat().resolvedOptions().timeZone },
+  { label: 'Keep the last', name: 'keepLast', placeholder: "one day's" },
+  { label: 'Keep daily', name: 'keepDaily', now: '7' },
+  { label: 'Keep weekly', name: 'keepWeekly', now: '4' },
+  { label: 'Keep monthly', name: 'keepMonthly', now: '3' },
+], taken, job);

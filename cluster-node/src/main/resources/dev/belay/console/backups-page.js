@@ -5,6 +5,7 @@ import { backupItem, reference, removeSchedule, schedule } from './backups.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
 import { headline } from './overview.js';
+import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { item, items, operatesAllVms } from './ui.js';
 import { time } from './words.js';
@@ -34,9 +35,9 @@ const deletedItem = (/** @type {DeletedVm} */ { vm, vmId, deleted, directories }
 /** @type {(plan: Plan, me: Session, exists: boolean) => unknown} */
 const planItem = (plan, me, exists) => item(
   plan.vm,
-  exists ? html`${schedule(plan)} ${plan.failed ? html`<span class="refusal">✕ Failed: ${plan.failed.remark}</span>` : nothing}`
+  exists ? html`${schedule(plan)} ${plan.failed ? html`<span class="refusal">✕ Failed: ${explain(plan.failed.remark)}</span>` : nothing}`
     : 'The VM was deleted. The schedule applies to the next VM with this name.',
-  html`${exists ? html`<a class="button" href="#/vm/${plan.vm}">Open VM</a>` : nothing} ${operatesAllVms(me) ? removeSchedule(plan.vm) : nothing}`,
+  html`${exists ? html`<a class="button" href="#/vm/${plan.vm}/backups">Open VM</a>` : nothing} ${operatesAllVms(me) ? removeSchedule(plan.vm) : nothing}`,
 );
 
 /** @type {(owner: DeletedVm, me: Session, isNameTaken: boolean) => unknown} */

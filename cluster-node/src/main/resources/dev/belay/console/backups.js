@@ -3,6 +3,7 @@ import { latest, loaded } from './background.js';
 import { get, send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
 import { button, given } from './orders.js';
+import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { item, items, mayOrder, operatesAllVms } from './ui.js';
 import { bytes, time } from './words.js';
@@ -19,9 +20,9 @@ const SHOWN = 5;
 /** @type {(vm: Vm, me: Session, tasks: Task[], plans: Plan[]) => unknown} */
 export const backups = (vm, me, tasks, plans) => {
   const plan = plans.find((one) => one.vm === vm.name);
-  return html`<section id="backups"><h2>Backups and snapshots</h2>
+  return html`<section id="backups"><h2>Snapshots and backups</h2>
     <p>${plan ? schedule(plan) : html`It has no schedule of its own. See also the <a href="#/backups">backup jobs</a>.`}</p>
-    ${plan?.failed ? html`<p class="refusal">The last scheduled backup failed: ${plan.failed.remark}</p>` : nothing}
+    ${plan?.failed ? html`<p class="refusal">The last scheduled backup failed: ${explain(plan.failed.remark)}</p>` : nothing}
     <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing} ${mayOrder(me) && vm.state === 'Stopped' && isFromBackup(vm) ? undo(vm) : nothing}</p>
     ${currentTasks(tasks.filter((task) => task.vm === vm.name), me)}
     ${loaded(`vms/${vm.name}/backups?all=true`, (/** @type {Backup[]} */ all) => {
@@ -40,11 +41,13 @@ const snapshot = (/** @type {Vm} */ { name }) => button('Take snapshot', {
   inputs: [{ label: 'Name', name: 'as', placeholder: 'such as before-update', isRequired: true }],
 });
 
+const targetDirectory = () => /** @type {{directory: string}[] | undefined} */ (latest('backup-targets'))?.[0]?.directory;
+
 /** @type {(vm: Vm, plan?: Plan) => unknown} */
 const backUp = ({ name }, plan) => {
   const path = `vms/${name}/backup`;
   const last = /** @type {Backup[] | undefined} */ (latest(`${path}s?all=true`))?.find((backup) => !backup.snapshot);
-  const to = { label: 'Directory on the servers', name: 'to', now: plan?.to ?? last?.folder.replace(/\/[^/]*$/, ''), placeholder: 'such as /backup', isRequired: true };
+  const to = { label: 'Directory on the servers', name: 'to', now: plan?.to ?? last?.folder.replace(/\/[^/]*$/, '') ?? targetDirectory(), placeholder: 'such as /backup' };
   return html`${button('Back up now', {
     title: `Back up ${name}`, path, text: 'Use storage that all servers share, such as an NFS mount.',
     inputs: [to, { label: 'Type', name: 'full', choices: () => [['', 'Incremental, if possible'], ['true', 'Full']] }],
@@ -52,7 +55,7 @@ const backUp = ({ name }, plan) => {
   ${button('Schedule', {
     title: `Daily backups of ${name}`, label: 'Save', method: 'PUT', path: `${path}/plan`, body: given, text: 'The first backup starts immediately.',
     inputs: [
-      to,
+      { ...to, isRequired: true },
       { label: 'Time', name: 'at', type: 'time', now: plan?.at ?? '03:00' },
       { label: 'Time zone', name: 'zone', now: plan?.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone },
       { label: 'Backups to keep', name: 'keep', now: `${plan ? plan.keep ?? '' : 7}`, placeholder: 'all' },
@@ -91,8 +94,8 @@ export const deleteButton = ({ name, adopted }, me, plans) => {
   const choices = () => [['', 'Keep'], ['true', 'Remove']];
   const mayHaveSnapshots = /** @type {Backup[] | undefined} */ (latest(list))?.some((backup) => backup.snapshot) ?? true;
   return button('Delete', {
-    title: `Delete ${name}?`,
-    text: `${adopted ? `This also removes it from libvirt on all servers. To keep it there, run belay vm release ${name} instead.` : 'Its disks are kept, and a new VM with the same name can reuse them.'} Backups and kept snapshots stay under Backups.`,
+    title: `Delete ${name}?`, isDangerous: true,
+    text: `${adopted ? 'This also removes it from libvirt on all servers. To keep it there, use Release to libvirt instead.' : 'Its disks are kept, and a new VM with the same name can reuse them.'} Backups and kept snapshots stay under Backups.`,
     inputs: [
       ...(operatesAllVms(me) && plans.some((plan) => plan.vm === name) ? [{ label: 'Backup schedule', name: 'schedule', now: 'true', choices }] : []),
       ...(mayHaveSnapshots ? [{ label: 'Snapshots', name: 'snapshots', choices }] : []),
@@ -124,8 +127,8 @@ const row = (vm, me, backup) => {
   const verb = backup.snapshot ? 'Revert' : 'Restore';
   const detached = backup.detaches.length ? ` These disks were added since, and are detached: ${backup.detaches.join(', ')}.` : '';
   return backupItem(vm.name, me, backup, html`${mayOrder(me) ? button(verb, {
-    title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${reference(backup)}`,
-    text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}.${detached} You can undo this until you remove the replaced disks ${hasSharedDisk(vm) ? 'from their storage' : 'under Storage'}.`,
+    title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${reference(backup)}`, isDangerous: true,
+    text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}.${detached} To go back, shut the VM down and use Undo revert, before you remove the replaced disks ${hasSharedDisk(vm) ? 'from their storage' : 'under Storage'}.`,
     inputs: operatesAllVms(me) ? storageInputs(vm) : [],
   }) : nothing}
     ${operatesAllVms(me) ? clone(vm, backup) : nothing}`);
@@ -141,7 +144,7 @@ export const backupItem = (vm, me, backup, actions) => {
   return item(
     backup.name,
     html`${kind}, ${time(backup.created)}${backup.servers.length ? `, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}` : ''}
-      ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${backup.problem}</span>` : nothing}`,
+      ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${explain(backup.problem)}</span>` : nothing}`,
     html`${backup.problem ? nothing : actions}
     ${(backup.snapshot ? mayOrder(me) : operatesAllVms(me)) ? button('Remove', {
     title: `Remove ${backup.name}?`, method: 'DELETE', path: pathOf(vm, backup),

@@ -1,27 +1,49 @@
-// The dialog that edits a VM. It sends only the changed fields, so that it cannot undo another user's change.
+// The dialog that edits a VM, and its pending changes. The dialog sends only the changed fields, so that it cannot undo
+// another user's change.
+import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
-import { split } from './ui.js';
+import { mayOrder, split } from './ui.js';
+import { buttonFor, discardPending, power } from './vm-actions.js';
+/** @import { Input } from './orders.js' */
+/** @import { Change, Session, Vm } from './types.js' */
 
 /** The API takes sizes in both forms. */
 const size = (/** @type {number} */ mib) => (mib % 1024 ? `${mib}M` : `${mib / 1024}G`);
 
-/** @param {{name: string, state: string, cpus: number, memoryMiB: number, priority: number, description?: string, tags?: string[], after?: string[], placement: {apart?: string}, adopted?: object}} vm */
-export function change({ name, state, cpus, memoryMiB, priority, description = '', tags = [], after = [], placement, adopted }) {
-  const isStopped = state === 'Stopped';
-  const isFixed = !isStopped || Boolean(adopted);
+export function change(/** @type {Vm} */ { name, state, cpus, memoryMiB, priority, guestAgent, description = '', tags = [], after = [], placement, adopted }) {
+  const isFixed = Boolean(adopted);
+  /** @type {(Input & {isList?: boolean})[]} */
   const inputs = [
     { label: 'Description', name: 'description', now: description },
     { label: 'Tags (comma-separated)', name: 'tags', now: tags.join(', '), isList: true },
     { label: 'Memory', name: 'memoryMiB', now: size(memoryMiB), isFixed },
     { label: 'CPUs', name: 'cpus', now: `${cpus}`, isFixed },
+    ...(adopted ? [] : [{ label: 'Guest agent', name: 'guestAgent', now: `${guestAgent}`, choices: () => [['true', 'On'], ['false', 'Off']] }]),
     { label: 'Start priority (highest first)', name: 'priority', now: `${priority}` },
     { label: 'Start after these VMs (comma-separated)', name: 'after', now: after.join(', '), isList: true },
     { label: 'Anti-affinity group (its VMs avoid sharing a server)', name: 'apart', now: placement.apart ?? '' },
   ];
   return button('Edit', {
     title: `Edit ${name}`, label: 'Save', method: 'PATCH', path: `vms/${name}`, inputs,
-    text: adopted ? 'Memory and CPUs are set in libvirt.' : isStopped ? 'Changes take effect the next time the VM starts.' : 'Shut down the VM to change its memory or CPUs.',
+    text: adopted ? 'Memory and CPUs are set in libvirt.' : state === 'Stopped' ? 'The YAML tab has all other settings.' : 'Memory, CPUs and the guest agent change at the next start or reboot.',
     body: (values) => Object.fromEntries(inputs.filter((input) => values[input.name] !== input.now)
       .map((input) => [input.name, input.isList ? split(values[input.name]) : values[input.name]])),
   });
 }
+
+/** Marks a value that the running guest does not have yet. @type {(vm: Vm, ...fields: string[]) => string} */
+export const pendingMark = ({ pending = [] }, ...fields) =>
+  (pending.some(({ field }) => fields.some((one) => field === one || field.startsWith(`${one}.`))) ? ' (pending)' : '');
+
+const describe = (/** @type {Change} */ { from, to }) => (from === null ? `added (${to})` : to === null ? `removed (${from})` : from === to ? 'changed' : `from ${from} to ${to}`);
+
+/** @type {(changes: Change[], pendingFields?: string[]) => unknown} */
+export const changeList = (changes, pendingFields = []) => html`<ul class="changes">${changes.map((one) => html`
+  <li><b>${one.field}</b> ${describe(one)}${pendingFields.includes(one.field) ? ', at the next start' : ''}</li>`)}</ul>`;
+
+/** @type {(vm: Vm, me: Session) => unknown} */
+export const pendingChanges = ({ name, pending, state }, me) => (pending ? html`<section class="concern quiet" id="pending" aria-label="Pending changes">
+  <b>Pending changes</b> <small>They take effect when you reboot or start the VM here. A failover, a migration or a reboot inside the guest keeps the running hardware.</small>
+  ${changeList(pending)}
+  ${mayOrder(me) ? html`<div class="buttons">${state === 'Stopped' ? nothing : button('Reboot now', power.reboot(name))} ${buttonFor(discardPending(name))}</div>` : nothing}
+</section>` : nothing);

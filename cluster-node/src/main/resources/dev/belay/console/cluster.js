@@ -7,7 +7,7 @@ const MAX_PAUSE_MS = 10_000;
 const LATE_MS = 4000;
 
 export const cluster = {
-  /** The answers to what the shown page asks for, by name; null: none yet. */
+  /** The answers to what the shown page asks for, by name; null: none yet. @type {?Record<string, any>} */
   answers: null,
   /** What they are answers to. */
   paths: {},
@@ -104,11 +104,12 @@ const UNANSWERED = {
  * @param {string} method
  * @param {string} path
  * @param {object | string} [body] an object is sent as JSON, and a text as YAML
+ * @param {Record<string, string>} [extraHeaders]
  * @returns {Promise<import('./orders.js').Outcome>}
  */
-export async function send(method, path, body) {
+export async function send(method, path, body, extraHeaders = {}) {
   const isText = typeof body === 'string';
-  const headers = { Prefer: 'respond-async', ...(body !== undefined && { 'Content-Type': isText ? 'application/yaml' : 'application/json' }) };
+  const headers = { Prefer: 'respond-async', ...extraHeaders, ...(body !== undefined && { 'Content-Type': isText ? 'application/yaml' : 'application/json' }) };
   try {
     const response = await fetch(`api/v1/${path}`, { method, headers, body: isText ? body : JSON.stringify(body), signal: AbortSignal.timeout(40_000) });
     if (!response.ok) return { problem: await problemOf(response) };

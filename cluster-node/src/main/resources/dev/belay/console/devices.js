@@ -1,9 +1,10 @@
 // A VM's disks, CD drives and NICs.
 import { latest } from './background.js';
-import { get, send } from './cluster.js';
+import { pendingMark } from './change.js';
 import { html, nothing } from './lit-html.js';
 import { button, given, plain } from './orders.js';
 import { item, items, mayOrder } from './ui.js';
+import { update } from './vm-actions.js';
 import { gib } from './words.js';
 /** @import { Input, Order, Values } from './orders.js' */
 /** @import { Cdrom, Disk, Image, Nic, Session, Vm } from './types.js' */
@@ -18,21 +19,22 @@ export const isGuestDisk = (/** @type {Disk} */ disk) => disk.bus !== 'FLASH' &&
 
 /** @type {(vm: Vm, me: Session) => unknown} */
 export const devices = (vm, me) => {
-  const canChange = mayOrder(me) && vm.state === 'Stopped' && !vm.adopted;
+  const canChange = mayOrder(me) && !vm.adopted;
   const hint = vm.adopted
-    ? html`To change devices, shut down the VM, edit it in libvirt, and run this on that server:<br><code>belay vm change ${vm.name} --from-libvirt</code>`
-    : 'Shut down the VM to add or remove devices, or to change a NIC.';
+    ? 'To change devices, shut down the VM and edit it in libvirt. Then use More, Reload from libvirt in the console of that server.'
+    : "A mirrored disk's size, an ISO, and a NIC's bridge and VLAN change at once. Other changes wait for the next start or reboot.";
   return html`<section id="devices"><h2>Devices</h2>
     ${items([
-    ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}`,
+    ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}${pendingMark(vm, `disks[${disk.name}]`)}`,
       [disk.kind.toLowerCase(), disk.kind === 'SHARED' && disk.path, disk.sizeMiB && gib(disk.sizeMiB), disk.bus.toLowerCase()].filter(Boolean).join(', '),
       html`${mayOrder(me) && (disk.kind === 'MIRRORED' || (canChange && disk.kind === 'EPHEMERAL')) ? resize(vm, disk) : nothing} ${canChange ? removeDisk(vm, disk) : nothing}`)),
-    ...vm.cdroms.map((drive) => item(`CD drive ${drive.name}`, drive.image ?? 'empty', html`${mayOrder(me) ? changeIso(vm, drive) : nothing} ${canChange && drive.image && !vm.kernel ? bootOnce(vm, drive) : nothing}`)),
-    ...vm.nics.map((nic) => item(`NIC on ${nic.bridge}`,
+    ...vm.cdroms.map((drive) => item(`CD drive ${drive.name}${pendingMark(vm, `cdroms[${drive.name}]`)}`, drive.image ?? 'empty', html`${mayOrder(me) ? changeIso(vm, drive) : nothing} ${canChange && vm.state === 'Stopped' && drive.image && !vm.kernel ? bootOnce(vm, drive) : nothing}`)),
+    ...vm.nics.map((nic) => item(`NIC on ${nic.bridge}${pendingMark(vm, `nics[${nic.mac}]`)}`,
       [nic.vlan && `VLAN ${nic.vlan}`, nic.address, nic.mac, nic.model.toLowerCase()].filter(Boolean).join(', '), canChange ? changeNic(vm, nic) : nothing)),
-    ...(vm.adopted || vm.kernel ? [] : [item('Boot order', bootOrder(vm).map((name) => bootLabel(vm, name)).join(', '), canChange ? changeBootOrder(vm) : nothing)]),
+    ...(vm.adopted || vm.kernel ? [] : [item(`Boot order${pendingMark(vm, 'bootOrder')}`, bootOrder(vm).map((name) => bootLabel(vm, name)).join(', '), canChange ? changeBootOrder(vm) : nothing)]),
   ], 'No disks or NICs.')}
-    ${canChange ? additions(vm) : mayOrder(me) ? html`<p class="soft">${hint}</p>` : nothing}</section>`;
+    ${canChange ? additions(vm) : nothing}
+    ${mayOrder(me) && (vm.adopted || vm.state !== 'Stopped') ? html`<p class="soft">${hint}</p>` : nothing}</section>`;
 };
 
 /**
@@ -41,11 +43,8 @@ export const devices = (vm, me) => {
  * @type {(vm: Vm, label: string, order: Partial<Order>, change: (vm: Vm, values: Values) => object) => unknown}
  */
 const edit = ({ name }, label, order, change) => button(label, {
-  title: label, text: 'This takes effect when the VM starts.', ...order,
-  run: async (values) => {
-    const vm = await get(`vms/${name}`).catch(() => null);
-    return vm ? send('PUT', `vms/${name}`, { ...vm, ...change(vm, given(values)) }) : { problem: { detail: 'Cannot read the VM.', hint: 'Nothing was changed.' } };
-  },
+  title: label, text: 'This takes effect at the next start or reboot.', ...order,
+  run: (values) => update('PUT', name, (vm) => ({ ...vm, ...change(vm, given(values)) })),
 });
 
 /** @type {(vm: Vm, disk: Disk) => unknown} */
@@ -56,7 +55,7 @@ const resize = (vm, { name, sizeMiB }) => button('Resize', {
   body: (values) => ({ disks: [{ name, ...values }] }),
 });
 
-const removeDisk = (/** @type {Vm} */ shown, /** @type {Disk} */ { name }) => edit(shown, 'Detach', { title: `Detach disk ${name}?`, text: 'Its files are kept.' },
+const removeDisk = (/** @type {Vm} */ shown, /** @type {Disk} */ { name }) => edit(shown, 'Detach', { title: `Detach disk ${name}?`, text: 'Its files are kept.', isDangerous: true },
   (vm) => ({ disks: vm.disks.filter((disk) => disk.name !== name) }));
 
 /** @type {(vm: Vm, drive: Cdrom) => unknown} */
@@ -65,7 +64,7 @@ const changeIso = (vm, { name, image }) => {
   return html`${button('Insert ISO', {
     title: `Insert an ISO into ${name}`, text: 'Add ISOs to this list under Storage.', method: 'PUT', path, body: given,
     inputs: [{ label: 'ISO', name: 'image', now: image ?? '', choices: () => plain(imageNames(true)), isRequired: true }],
-  })} ${image ? button('Eject', { title: `Eject ${image}?`, text: 'The guest can no longer read it.', method: 'DELETE', path }) : nothing}`;
+  })} ${image ? button('Eject', { title: `Eject ${image}?`, text: 'The guest can no longer read it.', isDangerous: false, method: 'DELETE', path }) : nothing}`;
 };
 
 const bootable = (/** @type {Vm} */ vm) => [...vm.disks.filter(isGuestDisk), ...vm.cdroms].map(({ name }) => name);
@@ -96,10 +95,10 @@ const nicInputs = ({ bridge, vlan, model, mac }) => [
 ];
 
 const changeNic = (/** @type {Vm} */ shown, /** @type {Nic} */ old) => html`
-  ${edit(shown, 'Edit NIC', { label: 'Save', inputs: nicInputs(old) }, (vm, values) => ({
+  ${edit(shown, 'Edit NIC', { label: 'Save', text: 'The bridge and VLAN change at once. The guest keeps its IP address.', inputs: nicInputs(old) }, (vm, values) => ({
     nics: vm.nics.map((nic) => (nic.mac === old.mac ? { ...nic, vlan: undefined, ...values } : nic)),
   }))}
-  ${edit(shown, 'Remove NIC', { title: `Remove NIC ${old.mac}?` }, (vm) => ({ nics: vm.nics.filter((nic) => nic.mac !== old.mac) }))}`;
+  ${edit(shown, 'Remove NIC', { title: `Remove NIC ${old.mac}?`, isDangerous: true }, (vm) => ({ nics: vm.nics.filter((nic) => nic.mac !== old.mac) }))}`;
 
 const additions = (/** @type {Vm} */ shown) => html`<p class="actions">
   ${edit(shown, 'Add disk', {

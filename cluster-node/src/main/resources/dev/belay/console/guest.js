@@ -15,7 +15,7 @@ export const run = (vm) => (vm.primary ? `${vm.primary} ${vm.epoch}` : '');
 /**
  * An element with a line to the guest that its attributes `name` and `run` tell.
  *
- * A subclass has `load()`, which fetches its library; `instead`, the command to use if that fails; `enter()`,
+ * A subclass has `load()`, which fetches its library; `enter()`,
  * which takes the keyboard; and `open(ended)`, which opens the line and returns what closes it.
  */
 export class Guest extends HTMLElement {
@@ -36,7 +36,7 @@ export class Guest extends HTMLElement {
     try {
       await this.load();
     } catch {
-      this.textContent = `The viewer failed to load. Reload the page, or run this on a server: belay vm ${this.instead} ${this.getAttribute('name')}`;
+      this.textContent = 'The viewer failed to load. Reload the page.';
       return;
     }
     this.#isLoaded = true;

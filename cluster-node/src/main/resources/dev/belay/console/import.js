@@ -4,6 +4,7 @@ import { bridgeNames } from './devices.js';
 import { html, nothing } from './lit-html.js';
 import { given } from './orders.js';
 import { headline } from './overview.js';
+import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { onServer, redraw, refusal } from './ui.js';
 /** @import { Page, Problem, Task } from './types.js' */
@@ -23,13 +24,13 @@ export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
       <label class="field">Network bridge <select name="bridge"><option value="">Same name as in the export</option>${bridgeNames().map((name) => html`<option>${name}</option>`)}</select></label>
       <label class="field">Storage <input name="storage" placeholder="mirrored, or a shared directory, rbd:POOL or lun:WWID" autocapitalize="off"></label>
       <details><summary>Map single networks and disks</summary>
-        <label class="field">Networks (--network), one per line <textarea name="networks" rows="2" placeholder="VM Network=br0:20"></textarea></label>
-        <label class="field">Disks (--disk), one per line <textarea name="disks" rows="2" placeholder="scsi0=/mnt/export/disk.raw"></textarea></label>
+        <label class="field">Networks, one per line <textarea name="networks" rows="2" placeholder="VM Network=br0:20"></textarea></label>
+        <label class="field">Disks, one per line <textarea name="disks" rows="2" placeholder="scsi0=/mnt/export/disk.raw"></textarea></label>
       </details>
       <p class="actions"><button ?disabled=${state.isSent}>Preview</button> <button name="import" ?disabled=${state.isSent}>Start import</button></p>
     </div>
     <div role="status">${refusal(state.problem)} ${state.vms?.map(({ file: { name }, summary, warnings }) => html`
-      <pre>${summary.join('\n')}</pre> ${warnings.map((warning) => html`<p class="concern warn">${warning}</p>`)}
+      <pre>${summary.join('\n')}</pre> ${warnings.map((warning) => html`<p class="concern warn">${explain(warning)}</p>`)}
       ${overview.vms.some((vm) => vm.name === name) ? html`<p class="actions"><a class="button" href="#/vm/${name}">Open ${name}</a></p>` : nothing}`)}</div>
   </form>`)}
   ${currentTasks(tasks.filter((task) => task.operation === 'importVms'), me)}`;

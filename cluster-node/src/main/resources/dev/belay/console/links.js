@@ -2,6 +2,7 @@
 import { loaded } from './background.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
+import { explain } from './remedies.js';
 import { item, items } from './ui.js';
 
 /**
@@ -16,7 +17,7 @@ export const links = (/** @type {boolean} */ isAdmin) => html`<section id="links
   ${loaded(PATH, (/** @type {Links} */ view) => html`${warnings(view)} ${list(view, isAdmin)}`)}
   ${isAdmin ? html`<p class="actions">${add()}</p>` : nothing}</section>`;
 
-const warnings = (/** @type {Links} */ view) => view.warnings.map((text) => html`<p>! ${text}</p>`);
+const warnings = (/** @type {Links} */ view) => view.warnings.map((text) => html`<p>! ${explain(text)}</p>`);
 
 /** @type {(view: Links, isAdmin: boolean) => unknown} */
 const list = (view, isAdmin) => items(view.links.length ? [

@@ -17,7 +17,7 @@ const rate = (/** @type {number} */ value) => `${bytes(value)}/s`;
 /** @type {Graph[]} */
 const GRAPHS = [
   { title: 'CPU', lines: { cpuPercent: 'Busy' }, format: (value) => `${Math.round(value)}%`, least: 100 },
-  { title: 'Memory', lines: { memoryBytes: 'Used' }, format: bytes, least: 1024 },
+  { title: 'Memory', lines: { memoryBytes: 'In use' }, format: bytes, least: 1024 },
   { title: 'Disk', lines: { diskReadBytes: 'Read', diskWriteBytes: 'Write' }, format: rate, least: 1024 },
   { title: 'Network', lines: { networkInBytes: 'In', networkOutBytes: 'Out' }, format: rate, least: 1024 },
 ];

@@ -75,7 +75,7 @@ const head = (server) => html`
 
 function row(vm, servers, { sign, word, tone }) {
   return html`<li><a class="row ${tone}" href="#/vm/${vm.name}">
-    <span class="name"><b>${vm.name}</b> <small>${vm.level.toLowerCase()}</small>${vm.tags.map((tag) => html` <small class="tag">${tag}</small>`)}</span>
+    <span class="name"><b>${vm.name}</b> <small>level: ${vm.level.toLowerCase()}</small>${vm.tags.map((tag) => html` <small class="tag">${tag}</small>`)}</span>
     <span class="where">${where(vm, servers)}</span>
     <span class="cells" aria-hidden="true">
       ${rope(vm, servers)}

@@ -5,10 +5,11 @@ import { bridgeNames, imageNames } from './devices.js';
 import { html, nothing } from './lit-html.js';
 import { plain } from './orders.js';
 import { headline } from './overview.js';
-import { capacityOverride, operatesAllVms, overridesCapacity, redraw } from './ui.js';
+import { explain } from './remedies.js';
+import { capacityOverride, operatesAllVms, overridesCapacity, redraw, split } from './ui.js';
 import { levels } from './words.js';
 
-const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', system: 'linux', firmware: 'bios', bridge: null, vlan: '' };
+const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', system: 'linux', firmware: 'bios', bridge: null, vlan: '', agent: 'yes', sshKey: '', address: '', gateway: '', dns: '' };
 const EMPTY_DISK = '20G';
 /** The last choice of a list, which turns it into a text field. No image or bridge has this name. */
 const OTHER = '/';
@@ -26,6 +27,10 @@ const PLACES = {
   'nics[0].bridge': 'bridge',
   'nics[0].vlan': 'vlan',
   firmware: 'firmware',
+  'cloudInit.sshKeys[0]': 'sshKey',
+  'cloudInit.address': 'address',
+  'cloudInit.gateway': 'gateway',
+  'cloudInit.dns[0]': 'dns',
 };
 
 let form = { ...USUAL };
@@ -52,14 +57,25 @@ const fields = (object) => Object.entries(object)
 
 const entry = (object) => `  - {${fields(object).join(', ')}}`;
 
-function specification({ name, memory, cpus, level, image, size, medium, system, firmware, bridge, vlan }) {
+/** @type {(form: Record<string, string>) => string[]} */
+function cloudInit({ sshKey, address, gateway, dns }) {
+  const lines = [
+    ...(sshKey.trim() ? [`sshKeys: [${value(sshKey.trim())}]`] : []),
+    ...fields({ address, gateway }),
+    ...(dns.trim() ? [`dns: [${split(dns).map(value).join(', ')}]`] : []),
+  ];
+  return lines.length ? ['cloudInit:', ...lines.map((line) => `  ${line}`)] : [];
+}
+
+function specification({ name, memory, cpus, level, image, size, medium, system, firmware, bridge, vlan, agent, ...firstBoot }) {
   // The Windows installer has no VirtIO drivers.
   const [bus, model] = system === 'windows' ? ['sata', 'e1000e'] : ['', ''];
   return [
-    ...fields({ name, memoryMiB: memory, cpus, level, system, firmware }),
+    ...fields({ name, memoryMiB: memory, cpus, level, system, firmware, guestAgent: agent }),
     'disks:', entry({ name: 'root', kind: 'mirrored', image, sizeMiB: size || (image ? '' : EMPTY_DISK), bus }),
     ...(medium.trim() ? ['cdroms:', entry({ name: 'install', image: medium })] : []),
     ...(bridge.trim() ? ['nics:', entry({ bridge, vlan, model })] : []),
+    ...cloudInit(firstBoot),
     '',
   ].join('\n');
 }
@@ -69,7 +85,7 @@ function told() {
   const beside = {};
   const others = [];
   if (problem?.type?.endsWith(':name-taken') && own === null) {
-    beside.name = `${problem.detail} ${problem.hint}`;
+    beside.name = 'A VM with this name already exists. Choose another name.';
   } else if (problem?.faults) {
     for (const { field, why } of problem.faults) {
       const place = own === null && PLACES[field];
@@ -130,7 +146,7 @@ export function view({ me }) {
   const row = (name, label, control) => html`<div class="field">
     <label for=${`new-${name}`}>${label}</label>
     ${control({ id: `new-${name}`, why: beside[name] ? `why-${name}` : nothing })}
-    ${beside[name] ? html`<small class="refusal why" id=${`why-${name}`}>${beside[name]}</small>` : nothing}
+    ${beside[name] ? html`<small class="refusal why" id=${`why-${name}`}>${explain(beside[name])}</small>` : nothing}
   </div>`;
   const input = (name, label, example) => row(name, label, ({ id, why }) => html`<input id=${id} name=${name}
     .value=${form[name]} placeholder=${example} ?disabled=${own !== null} autocomplete="off" autocapitalize="off" spellcheck="false"
@@ -144,7 +160,7 @@ export function view({ me }) {
     ${headline('quiet', '+', 'Create a VM', 'The VM starts immediately, and its disk is replicated to a second server.')}
     ${operatesAllVms(me) ? html`<p class="actions"><a class="button" href="#/storage">Upload an ISO or image</a> <a class="button" href="#/import">Import a VM</a></p>` : nothing}
     ${made.map((vm) => html`<div class="concern warn" role="status"><b><a href="#/vm/${vm.name}">${vm.name}</a> was created with warnings:</b>
-      ${vm.warnings.map((warning) => html`<p>${warning}</p>`)}</div>`)}
+      ${vm.warnings.map((warning) => html`<p>${explain(warning)}</p>`)}</div>`)}
     <form class="new" @submit=${submit}>
       <div>
         ${input('name', 'Name', 'web')}
@@ -158,17 +174,24 @@ export function view({ me }) {
         ${input('size', 'Disk size', form.image ? 'same as the image' : EMPTY_DISK)}
         ${list('bridge', 'Network bridge', bridgeNames(), 'Another bridge…')}
         ${input('vlan', 'VLAN', 'none')}
+        ${select('agent', 'Guest agent', [['yes', 'On: consistent backups, and addresses in the list'], ['no', 'Off']])}
       </div>
       <div>
+        <fieldset><legend>cloud-init, for a cloud image</legend>
+          ${input('sshKey', 'SSH public key', 'ssh-ed25519 AAAA…')}
+          ${input('address', 'IP address and prefix', 'DHCP, or such as 192.0.2.7/24')}
+          ${input('gateway', 'Gateway', 'none')}
+          ${input('dns', 'DNS servers (comma-separated)', 'none')}
+        </fieldset>
         <label for="new-text">YAML</label>
         <textarea id="new-text" rows="14" spellcheck="false" .value=${own ?? specification(filled())} @input=${write}></textarea>
         ${own === null
-          ? html`<p class="soft">Edit the YAML for more options, or save it as a file for <code>belay vm create -f</code>.</p>`
+          ? html`<p class="soft">Edit the YAML for more options.</p>`
           : html`<p>The form is disabled because you edited the YAML. <button type="button" @click=${backToForm}>Discard YAML edits</button></p>`}
       </div>
       <div class="send">
-        ${others.length ? html`<div role="alert">${others.map((text) => html`<p class="refusal">${text}</p>`)}</div>` : nothing}
-        <button ?disabled=${isSent}>${isSent ? 'Creating…' : 'Create'}</button> ${capacityOverride(me, problem)}
+        ${others.length ? html`<div role="alert">${others.map((text) => html`<p class="refusal">${explain(text)}</p>`)}</div>` : nothing}
+        <button class="primary" ?disabled=${isSent}>${isSent ? 'Creating…' : 'Create'}</button> ${capacityOverride(me, problem)}
       </div>
     </form>`;
 }

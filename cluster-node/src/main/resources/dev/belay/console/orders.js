@@ -2,6 +2,7 @@
 import { refresh } from './background.js';
 import { send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
+import { explain } from './remedies.js';
 import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
 /** @import { Problem, Session } from './types.js' */
 
@@ -27,15 +28,19 @@ import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
  * @property {string} [method]
  * @property {string} [path] below api/v1
  * @property {(values: Values) => object} [body]
- * @property {(values: Values) => Promise<Outcome>} [run] replaces the request to `path`
+ * @property {boolean} [isDangerous] by default, whether it deletes
+ * @property {(values: Values, isCanceled: () => boolean) => Promise<Outcome>} [run] replaces the request to `path`
+ * @property {() => string} [progress] is shown while `run` works
  * @property {(answer: any) => unknown} [result] shows the answer instead of closing the dialog
  */
 
 /** @type {?{order: Order, isSent?: boolean, problem?: Problem, result?: unknown}} */
 let shown = null;
 
-/** @type {(label: string, order: Order) => unknown} */
-export const button = (label, order) => html`<button @click=${() => ask({ label, ...order })}>${label}…</button>`;
+const isDangerous = (/** @type {Order} */ order) => order.isDangerous ?? order.method === 'DELETE';
+
+/** @type {(label: string, order: Order, style?: string) => unknown} */
+export const button = (label, order, style) => html`<button type="button" class=${style ?? (isDangerous(order) ? 'danger' : '')} @click=${() => ask({ label, ...order })}>${label}…</button>`;
 
 /** Makes choices whose labels are their values. */
 export const plain = (/** @type {string[]} */ values) => values.map((value) => [value, value]);
@@ -44,10 +49,14 @@ export const plain = (/** @type {string[]} */ values) => values.map((value) => [
 export const given = (/** @type {Values} */ values) => Object.fromEntries(Object.entries(values).filter(([, text]) => text));
 
 export function ask(/** @type {Order} */ order) {
-  clear();
+  // A remedy in one dialog may open another, which must not inherit its fields.
+  shown = null;
+  redraw();
   shown = { order };
   redraw();
-  document.querySelector('dialog')?.showModal();
+  const element = document.querySelector('dialog');
+  if (!element?.open) element?.showModal();
+  /** @type {HTMLElement | null | undefined} */ (element?.querySelector(isDangerous(order) ? '.cancel' : 'input:enabled, select, textarea, button'))?.focus();
 }
 
 /** Passwords and tokens must not stay in the page. */
@@ -78,7 +87,7 @@ async function give(/** @type {SubmitEvent} */ event) {
   }));
   Object.assign(own, { isSent: true, problem: undefined });
   redraw();
-  const { answer, problem } = await (order.run?.(values) ?? request(order, values, overridesCapacity(event)));
+  const { answer, problem } = await (order.run?.(values, () => shown !== own) ?? request(order, values, overridesCapacity(event)));
   Object.assign(own, { isSent: false, problem, result: problem ? null : (order.result ?? warnings)(answer) });
   if (!problem && !own.result && shown === own) leave();
   refresh();
@@ -86,7 +95,7 @@ async function give(/** @type {SubmitEvent} */ event) {
 }
 
 const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>
-  (answer?.warnings?.length ? html`<p>Done, with warnings:</p>${answer.warnings.map((text) => html`<p>${text}</p>`)}` : null);
+  (answer?.warnings?.length ? html`<p>Done, with warnings:</p>${answer.warnings.map((text) => html`<p>${explain(text)}</p>`)}` : null);
 
 function control(/** @type {Input} */ { name, now = '', choices, type, placeholder = '', isRequired, isFixed }) {
   if (choices) {
@@ -103,7 +112,8 @@ export const dialog = (/** @type {Session | undefined} */ me) => html`<dialog ar
     <p>${shown.order.text}</p>
     ${shown.order.inputs?.map((input) => html`<label>${input.label} ${control(input)}</label>`)}
     ${refusal(shown.problem)}
-    <p class="actions"><button ?disabled=${shown.isSent}>${shown.order.label}</button>
+    ${shown.isSent && shown.order.progress ? html`<p role="status">${shown.order.progress()}</p>` : nothing}
+    <p class="actions"><button class=${isDangerous(shown.order) ? 'primary danger' : 'primary'} ?disabled=${shown.isSent}>${shown.order.label}</button>
       ${shown.order.run ? nothing : capacityOverride(me, shown.problem)}
-      <button type="button" @click=${leave}>Cancel</button></p>
+      <button type="button" class="cancel" @click=${leave}>Cancel</button></p>
   </form>`}` : nothing}</dialog>`;

@@ -1,6 +1,8 @@
 import { cluster } from './cluster.js';
 import { html, nothing } from './lit-html.js';
 import { map } from './map.js';
+import { quorum, releases } from './nodes.js';
+import { explain } from './remedies.js';
 import { seconds, time } from './words.js';
 
 /** The sentence that each page begins with. */
@@ -29,7 +31,8 @@ export function view({ overview: { status, nodes, vms, lately } }) {
     ${headline(tone, sign, status.sentence, status.scope)}
     ${list(concerns, 'Problems')}
     ${map(nodes, vms)}
-    <h2>Recent activity</h2>
+    <p class="soft">${quorum(nodes).text} ${releases()}</p>
+    <h2>Recent failovers and migrations</h2>
     ${lately.length ? html`<ul class="lately">${lately.map(passage)}</ul>` : html`<p class="soft">No failovers or migrations.</p>`}
     ${notes.length ? html`<h2>Notices</h2>` : nothing} ${list(notes, 'Notices')}`;
 }
@@ -41,8 +44,8 @@ function concern({ urgency, title, why, todo, down, unprotected }) {
   const tone = down.length || urgency === 'NOW' ? 'bad' : urgency === 'SOON' ? 'warn' : 'quiet';
   return html`<li class="concern ${tone}">
     <b><span class="sign" aria-hidden="true">${{ bad: '✕', warn: '!', quiet: 'i' }[tone]}</span> ${title}</b>
-    <p>${why}</p>
-    ${todo ? html`<p><b>What to do:</b> ${todo}</p>` : nothing}
+    <p>${explain(why)}</p>
+    ${todo ? html`<p><b>What to do:</b> ${explain(todo)}</p>` : nothing}
     ${names('Affected', down)} ${names('Not protected', unprotected)}
   </li>`;
 }

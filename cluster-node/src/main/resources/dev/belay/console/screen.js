@@ -4,6 +4,7 @@ import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
 import { headline } from './overview.js';
 import { paste } from './paste.js';
+import { explain } from './remedies.js';
 import { mayOrder } from './ui.js';
 
 export const needs = (name) => ({ vm: `vms/${encodeURIComponent(name)}` });
@@ -26,16 +27,14 @@ export function view({ vm, me, name }) {
   if (!vm) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   return html`
     <h1 tabindex="-1">Screen: <a href="#/vm/${name}">${name}</a></h1>
-    <p class="soft">${vm.explanation}</p>
-    ${keyboard(html`${button('Ctrl-Alt-Del', { title: 'Send Ctrl-Alt-Del?', label: 'Send', text: 'Windows shows its login screen. Most other guests reboot.', run: ctrlAltDel })}
+    <p class="soft">${explain(vm.explanation)}</p>
+    ${keyboard(html`${button('Ctrl-Alt-Del', { title: 'Send Ctrl-Alt-Del?', label: 'Send', text: 'Windows shows its login screen. Most other guests reboot.', run: ctrlAltDel, isDangerous: true })}
       ${paste(viewer)} ${document.fullscreenEnabled ? html`<button @click=${fullScreen}>Full screen</button>` : nothing}`)}
     <vm-screen class="guest" name=${name} run=${run(vm)}></vm-screen>
     ${vm.level === 'SYSTEM' ? html`<p class="soft">After a failover, the screen may jump back to an earlier state.</p>` : nothing}`;
 }
 
 customElements.define('vm-screen', class extends Guest {
-  instead = 'screen';
-
   async load() {
     ({ default: this.Viewer } = await import('./novnc/core/rfb.js'));
   }

@@ -1,9 +1,11 @@
+import { serverOrders } from './cluster-actions.js';
 import { html, nothing } from './lit-html.js';
 import { diskSpace, load } from './load.js';
 import { map } from './map.js';
-import { button } from './orders.js';
 import { headline } from './overview.js';
-import { mayOrder } from './ui.js';
+import { explain } from './remedies.js';
+import { operatesAllVms } from './ui.js';
+import { buttonFor } from './vm-actions.js';
 import { isLost } from './words.js';
 
 const health = {
@@ -19,24 +21,23 @@ export function view({ overview: { nodes, vms }, me, server, name }) {
   if (!server) return headline('quiet', '?', `Server ${name} not found`, nothing);
   const isUp = server.state === 'up';
   return html`
-    ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance mode', fencing: 'being fenced', 'out-of-reach': 'unreachable' }[server.state] ?? server.state}`, server.explanation)}
-    <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it fails?</a>`} ${mayOrder(me) ? orders(server) : nothing}</p>
+    ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance mode', fencing: 'being fenced', 'out-of-reach': 'unreachable' }[server.state] ?? server.state}`, explain(server.explanation))}
+    <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it fails?</a>`} ${operatesAllVms(me) ? orders(server, me.role === 'ADMIN') : nothing}</p>
     ${server.role === 'server' ? map(nodes, vms.filter((vm) => vm.primary === name || vm.secondary === name)) : nothing}
     ${server.role === 'server' ? html`<h2>Disk space</h2><div>${diskSpace(name)}</div>${load(`servers/${name}`)}` : nothing}
     ${server.components.length ? html`<h2>Components</h2>
       <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>
-        <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase().replace('_', ' ')} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${part.why}</small></li>`)}</ul>` : nothing}`;
+        <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase().replace('_', ' ')} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${explain(part.why)}</small></li>`)}</ul>` : nothing}`;
 }
 
-function orders({ name, role, state, needed, maintenance }) {
-  if (role !== 'server') return nothing;
-  const path = `servers/${name}`;
-  return html`${maintenance
-    ? button('Exit maintenance mode', { title: `Return ${name} to service?`, text: 'The server will accept VMs and disk mirrors again.', path: `${path}/activate` })
-    : isLost({ state }) ? nothing
-    : button('Enter maintenance mode', {
-      title: `Put ${name} in maintenance mode?`, path: `${path}/maintenance`,
-      text: `Its VMs will be live-migrated to other servers. VMs that cannot migrate will keep running here.${needed ? ` Do not power off ${name} yet. The cluster would lose quorum and pause VMs.` : ''}`,
-    })}
-  ${state === 'quarantined' ? button('Release from quarantine', { title: `Return ${name} to service?`, text: 'The server was quarantined after failing several times within an hour.', path: `${path}/release` }) : nothing}`;
+function orders({ name, role, state, needed, maintenance }, isAdmin) {
+  const lost = isLost({ state });
+  const enter = serverOrders.enterMaintenance(name);
+  return [
+    maintenance && serverOrders.exitMaintenance(name),
+    role === 'server' && !maintenance && !lost && { ...enter, text: `${enter.text}${needed ? ` Do not power off ${name} yet. The cluster would lose quorum and pause VMs.` : ''}` },
+    state === 'quarantined' && serverOrders.release(name),
+    isAdmin && role === 'server' && lost && serverOrders.confirmOff(name),
+    isAdmin && (lost || maintenance) && serverOrders.remove(name),
+  ].filter(Boolean).map(buttonFor);
 }

@@ -5,6 +5,7 @@ import { html, nothing } from './lit-html.js';
 import { diskSpace } from './load.js';
 import { button } from './orders.js';
 import { headline } from './overview.js';
+import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { item, items, onServer, operatesAllVms } from './ui.js';
 import { proposal, uploadButton, uploadStatus } from './upload.js';
@@ -54,7 +55,7 @@ const imageItem = ({ name, medium, bytes: size, lacking, vms }, me) => item(
 /** @type {(file: DiskFile, me: Session) => unknown} */
 const orphanItem = ({ server, vm, disk, path, usedMiB, written, explanation }, me) => item(
   `${disk} of ${vm}, on ${server}`,
-  `${gib(usedMiB)}, last written ${time(written)}. ${explanation}`,
+  html`${gib(usedMiB)}, last written ${time(written)}. ${explain(explanation)}`,
   me.role === 'ADMIN' ? button('Delete', {
     title: `Delete this disk file on ${server}?`, text: `${path} is deleted permanently.`, method: 'DELETE', path: `disks?${new URLSearchParams({ server, path })}`,
   }) : nothing,

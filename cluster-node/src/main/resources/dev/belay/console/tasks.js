@@ -2,6 +2,7 @@
 import { refresh } from './background.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
+import { explain } from './remedies.js';
 import { item, mayOrder } from './ui.js';
 import { bytes, time } from './words.js';
 /** @import { Session, Task } from './types.js' */
@@ -21,7 +22,7 @@ const taskProgress = (task) => (task.waitingFor
   : html`${progress(task.percent)}${task.totalBytes ? ` (this step: ${bytes(task.bytes ?? 0)} of ${bytes(task.totalBytes)})` : ''}`);
 
 /** @type {(task: Task, me: Session) => unknown} */
-export const taskItem = (task, me) => item(task.title, `${time(task.startedAt)}${task.message ? `: ${task.message}` : ''}`, isRunning(task)
+export const taskItem = (task, me) => item(task.title, html`${time(task.startedAt)}, by ${task.user ?? 'Belay'} on ${task.node}${task.message ? html`: ${explain(task.message)}` : ''}`, isRunning(task)
   ? html`${taskProgress(task)} ${mayOrder(me) ? button('Stop task', {
     title: 'Stop this task?', text: task.title, method: 'DELETE', path: `tasks/${task.id}`,
   }) : nothing}`

@@ -3,6 +3,7 @@ import { get } from './cluster.js';
 import { Guest, keyboard, run } from './guest.js';
 import { html } from './lit-html.js';
 import { headline } from './overview.js';
+import { explain } from './remedies.js';
 import { mayOrder } from './ui.js';
 
 const AGAIN_MS = 3000;
@@ -16,7 +17,7 @@ export function view({ vm, me, name }) {
   if (!vm) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   return html`
     <h1 tabindex="-1">Serial console: <a href="#/vm/${name}">${name}</a></h1>
-    <p class="soft">${vm.explanation}</p>
+    <p class="soft">${explain(vm.explanation)}</p>
     ${mayOrder(me) && vm.primary
       ? html`${keyboard()}<vm-terminal class="guest" name=${name} run=${run(vm)}></vm-terminal>`
       : html`<vm-written name=${name} tabindex="0"></vm-written>`}
@@ -45,8 +46,6 @@ function adopt(style) {
 }
 
 customElements.define('vm-terminal', class extends Guest {
-  instead = 'terminal';
-
   async load() {
     const { Terminal } = await import('./xterm/lib/xterm.mjs');
     const styles = Object.assign(document.createElement('link'), { rel: 'stylesheet', href: 'console/xterm/css/xterm.css' });

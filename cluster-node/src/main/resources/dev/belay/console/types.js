@@ -3,14 +3,23 @@
 /**
  * @typedef {{detail: string, hint: string, type?: string}} Problem
  * @typedef {{name: string, role: string, vms: string[], end: ?string}} Session
- * @typedef {{name: string, role: string, state: string, api: string}} NodeLine
- * @typedef {{node: string, nodes: NodeLine[], vms: {name: string, secondary: ?string, percent: ?number}[]}} Overview
- * @typedef {{overview: Overview, me: Session, name: string}} Page
+ * @typedef {{name: string, role: string, state: string, api: string, memoryMiB: ?number, freeMiB: ?number, vms: number, voter: boolean, reachable: boolean}} NodeLine
+ * @typedef {{name: string, level: string, condition: string, primary: ?string, secondary: ?string, percent: ?number, tags: string[],
+ *   address: ?string, cpus: number, memoryMiB: number, guestAgent: boolean, pending: boolean}} VmLine
+ * @typedef {{node: string, nodes: NodeLine[], vms: VmLine[], status: {health: string, act: boolean}}} Overview
+ * @typedef {{overview: Overview, me: Session, name: string, tab: string}} Page
  * @typedef {{name: string, kind: string, sizeMiB: number, bus: string, path?: ?string}} Disk
  * @typedef {{bridge: string, mac: string, model: string, vlan?: number, address: ?string}} Nic
  * @typedef {{name: string, image: ?string}} Cdrom
- * @typedef {{name: string, state: string, desired: string, system: string, disks: Disk[], nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
+ * @typedef {{field: string, from: ?string, to: ?string}} Change
+ * @typedef {{name: string, state: string, desired: string, level: string, system: string, explanation: string, primary: ?string, secondary: ?string,
+ *   cpus: number, memoryMiB: number, priority: number, firmware: string, cpu?: string, screen: ?boolean, guestAgent: boolean, address: ?string,
+ *   description?: string, tags?: string[], after?: string[], placement: {apart?: string},
+ *   healthCheck?: {type: string, port?: number, restart: boolean}, lockstep: ?{perSecond: number, pauseMillis: number}, pending?: Change[],
+ *   disks: Disk[], nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
  * @typedef {{name: string, medium: boolean, bytes: number, lacking: {server: string, why: string}[], vms: string[]}} Image
- * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string, bytes: ?number, totalBytes: ?number, waitingFor: ?string}} Task
+ * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string,
+ *   bytes: ?number, totalBytes: ?number, waitingFor: ?string, node: string, user: ?string}} Task
+ * @typedef {{cpuPercent: number, memoryBytes: number, diskFreeBytes: number, diskTotalBytes: number}} Load
  */
 export {};

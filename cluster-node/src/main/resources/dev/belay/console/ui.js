@@ -1,5 +1,6 @@
 // Building blocks of several pages.
 import { html, nothing } from './lit-html.js';
+import { explain } from './remedies.js';
 /** @import { Overview, Problem, Session } from './types.js' */
 
 export const redraw = () => dispatchEvent(new Event('redraw'));
@@ -10,7 +11,7 @@ export const mayOrder = (/** @type {?Session} */ me) => me?.role !== 'VIEWER';
 export const operatesAllVms = (/** @type {?Session} */ me) => mayOrder(me) && !me?.vms.length;
 
 export const refusal = (/** @type {Problem | null | undefined} */ problem) =>
-  (problem ? html`<p class="refusal" role="alert">${problem.detail} ${problem.hint}</p>` : nothing);
+  (problem ? html`<p class="refusal" role="alert">${explain(problem.detail)} ${explain(problem.hint)}</p>` : nothing);
 
 /** @type {(me: Session | null | undefined, problem: Problem | null | undefined) => unknown} */
 export const capacityOverride = (me, problem) => (me?.role === 'ADMIN' && problem?.type?.endsWith(':no-failover-capacity')
@@ -29,9 +30,9 @@ export const item = (title, details, actions = nothing) =>
 export const items = (rows, ifEmpty) => (rows.length ? html`<ul class="items">${rows}</ul>` : html`<p class="soft">${ifEmpty}</p>`);
 
 /** Links to the current page on other nodes. */
-export const nodeLinks = (/** @type {{name: string, api: string}[]} */ nodes) => nodes.map(({ name, api }, i) => {
+export const nodeLinks = (/** @type {{name: string, api: string}[]} */ nodes, fragment = location.hash) => nodes.map(({ name, api }, i) => {
   const isPage = /^https?:\/\//.test(api) && new URL(api).host !== location.host;
-  return html`${i ? ', ' : ''}${isPage ? html`<a href=${`${api.replace(/\/$/, '')}/${location.hash}`}>${name}</a>` : name}`;
+  return html`${i ? ', ' : ''}${isPage ? html`<a href=${`${api.replace(/\/$/, '')}/${fragment}`}>${name}</a>` : name}`;
 });
 
 /**

@@ -3,6 +3,7 @@ import { html, nothing } from './lit-html.js';
 import { map, said } from './map.js';
 import { button } from './orders.js';
 import { headline } from './overview.js';
+import { explain } from './remedies.js';
 import { isLost, seconds, time } from './words.js';
 
 export const needs = (name) => {
@@ -11,7 +12,7 @@ export const needs = (name) => {
 };
 
 export function view({ overview: { status, nodes, vms }, me, forecast, drill, name }) {
-  const tabs = html`<nav class="tabs" aria-label="Nodes">${nodes.map((node) => html`
+  const tabs = html`<nav class="tabs" aria-label="Failing node">${nodes.map((node) => html`
     <a href="#/what-if/${node.name}" aria-current=${node.name === name ? 'page' : nothing}>${node.name}</a>`)}</nav>`;
   if (!forecast) return html`${tabs}${headline('quiet', '?', `Node ${name} not found`, 'Select a node above.')}`;
   const isDrill = drill?.stage === 'CUT' || drill?.stage === 'RETURNING';
@@ -30,7 +31,7 @@ export function view({ overview: { status, nodes, vms }, me, forecast, drill, na
       ? headline(isBad ? 'bad' : 'good', isBad ? '✕' : '✓', forecast.sentence, forecast.why)
       : headline('warn', '!', forecast.sentence, `${forecast.why} Current status: ${status.sentence}.`)}
     ${drill && !isBad && me?.role === 'ADMIN' ? html`<p class="actions">${button('Run drill', {
-      title: `Isolate ${name} for one minute?`, path: `servers/${name}/drill`,
+      title: `Isolate ${name} for one minute?`, path: `servers/${name}/drill`, isDangerous: true,
       text: `The server is disconnected from the cluster and then rejoins automatically. This is a real failover. Expected result: ${forecast.inShort}.`,
     })}</p>` : nothing}
     ${map(
@@ -69,5 +70,5 @@ function say(fate) {
 
 function reasons(fates) {
   const down = fates.filter((fate) => fate.outcome === 'STAYS_DOWN');
-  return down.length ? html`<h2>Why these VMs stay down</h2><dl>${down.map((fate) => html`<dt>${fate.vm}</dt><dd>${fate.explanation}</dd>`)}</dl>` : nothing;
+  return down.length ? html`<h2>Why these VMs stay down</h2><dl>${down.map((fate) => html`<dt>${fate.vm}</dt><dd>${explain(fate.explanation)}</dd>`)}</dl>` : nothing;
 }

@@ -26,7 +26,7 @@ export const conditions = {
   OFF: { sign: '–', word: 'stopped', tone: 'quiet' },
   DOWN: { sign: '✕', word: 'down', tone: 'bad' },
   PERHAPS_DOWN: { sign: '?', word: 'possibly down', tone: 'bad' },
-  STARTING: { sign: '✕', word: 'starting', tone: 'bad' },
+  STARTING: { sign: '◔', word: 'starting', tone: 'plain' },
   REBOOTING: { sign: '↻', word: 'rebooting', tone: 'warn' },
   STOPPING: { sign: '◔', word: 'shutting down', tone: 'warn' },
   UNPROTECTED: { sign: '!', word: 'not protected', tone: 'warn' },
