@@ -189,6 +189,42 @@
         <artifactId>bcprov-jdk18on</artifactId>
         <version>1.87</version>
       </dependency>
+      <!-- One-time codes (TOTP, RFC 6238). -->
+      <dependency>
+        <groupId>com.eatthepath</groupId>
+        <artifactId>java-otp</artifactId>
+        <version>0.4.0</version>
+      </dependency>
+      <!-- The QR code that sets up an authenticator app. -->
+      <dependency>
+        <groupId>io.nayuki</groupId>
+        <artifactId>qrcodegen</artifactId>
+        <version>1.8.0</version>
+      </dependency>
+      <!-- Recognizes common passwords and their variations. -->
+      <dependency>
+        <groupId>com.nulab-inc</groupId>
+        <artifactId>zxcvbn</artifactId>
+        <version>1.9.0</version>
+      </dependency>
+      <!-- Logins with LDAP and Active Directory. -->
+      <dependency>
+        <groupId>com.unboundid</groupId>
+        <artifactId>unboundid-ldapsdk</artifactId>
+        <version>7.0.6</version>
+      </dependency>
+      <!-- Logins with OpenID Connect. -->
+      <dependency>
+        <groupId>com.nimbusds</groupId>
+        <artifactId>oauth2-oidc-sdk</artifactId>
+        <version>11.39</version>
+      </dependency>
+      <!-- Checks the signatures of ID tokens. It is the version that oauth2-oidc-sdk uses. -->
+      <dependency>
+        <groupId>com.nimbusds</groupId>
+        <artifactId>nimbus-jose-jwt</artifactId>
+        <version>10.9.1</version>
+      </dependency>
       <!-- Native XXH64 for comparing disks. The JDK's hashes are slow without the optimizing compiler, which nodes omit. -->
       <dependency>
         <groupId>at.yawk.lz4</groupId>

@@ -12,6 +12,7 @@
 #   need_nut     BELAY_NUT
 #   need_backup  BELAY_SEAWEEDFS
 #   need_browser BELAY_AXE
+#   need_login   BELAY_SAMBA, BELAY_KEYCLOAK
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
 #   need_xen     BELAY_XEN
 #   need_storage BELAY_STORAGE, BELAY_CEPH
@@ -104,6 +105,13 @@ need_libvirt() {
   [ -n "${BELAY_LIBVIRT:-}" ] || BELAY_LIBVIRT=$("$belay_deployment/guest/libvirt.sh") || exit
   [ -n "${BELAY_LIBVIRT_OLDEST:-}" ] || BELAY_LIBVIRT_OLDEST=$("$belay_deployment/guest/libvirt.sh" bookworm) || exit
   export BELAY_LIBVIRT BELAY_LIBVIRT_OLDEST
+}
+
+need_login() {
+  need_packages oathtool zbarimg:zbar-tools openssl
+  BELAY_SAMBA=${BELAY_SAMBA:-$("$belay_deployment/setup/samba.sh")} || exit
+  BELAY_KEYCLOAK=${BELAY_KEYCLOAK:-$("$belay_deployment/setup/keycloak.sh")} || exit
+  export BELAY_SAMBA BELAY_KEYCLOAK
 }
 
 need_release() {

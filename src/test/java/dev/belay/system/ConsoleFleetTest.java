@@ -2,7 +2,6 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.lab.Lab;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -175,7 +174,7 @@ class ConsoleFleetTest {
         var vm = "erp-production-app-11";
         var server = cluster.serverOf(vm);
         var other = cluster.otherServer(server);
-        var invitation = inviteFirstUser(server);
+        var invitation = LoginLab.inviteFirstUser(lab, server);
         open(server, "vm/%s/backups".formatted(vm));
         browser.click("Use an invitation code");
         browser.fill("invitation", invitation);
@@ -210,26 +209,5 @@ class ConsoleFleetTest {
         browser.openTab("history");
         browser.awaitText("#log", "Fail over %s from %s to %s".formatted(vm, server, other), "ada");
         browser.saveScreenshots("history");
-    }
-
-    /** Only root on a node may create the first account. */
-    private String inviteFirstUser(String server) throws IOException {
-        var answer =
-                Script.run(
-                        "ip",
-                        "netns",
-                        "exec",
-                        lab.namespace(server),
-                        "curl",
-                        "--silent",
-                        "--fail-with-body",
-                        "--noproxy",
-                        "*",
-                        "--header",
-                        "Content-Type: application/json",
-                        "--data",
-                        "{\"name\": \"ada\", \"role\": \"admin\"}",
-                        lab.apiUri(server) + "/api/v1/users");
-        return new ObjectMapper().readTree(answer).required("word").asText();
     }
 }

@@ -8,7 +8,10 @@ import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
+import dev.belay.decision.access.LoginProviders;
 import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.access.SecondFactors;
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.capacity.CapacityPolicy;
@@ -63,6 +66,9 @@ class WireNamesTest {
                     RevokedSessions.RevokeSession.class,
                     CapacityPolicy.Input.class,
                     ClusterTasks.Input.class,
+                    SecondFactors.Input.class,
+                    AlertReceivers.Input.class,
+                    LoginProviders.Input.class,
                     BackupJobs.Input.class,
                     ClusterShutdown.Input.class,
                     ClusterLinks.Input.class,

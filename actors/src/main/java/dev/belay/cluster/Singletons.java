@@ -5,9 +5,12 @@ import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.LoginProviders;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
+import dev.belay.decision.access.SecondFactors;
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
@@ -167,6 +170,43 @@ public final class Singletons {
                     ClusterTasks::apply,
                     state -> state.tasks().size() + " tasks");
 
+    public static final Singleton<SecondFactors.Input, SecondFactors.Event, SecondFactors>
+            SECOND_FACTORS =
+                    new Singleton<>(
+                            SHARED_REGION,
+                            "second-factors",
+                            SecondFactors.Event.class,
+                            SecondFactors.NONE,
+                            SecondFactors::decide,
+                            SecondFactors::apply,
+                            state -> state.factors().size() + " second factors");
+
+    public static final Singleton<LoginProviders.Input, LoginProviders.Event, LoginProviders>
+            LOGIN_PROVIDERS =
+                    new Singleton<>(
+                            SHARED_REGION,
+                            "login-providers",
+                            LoginProviders.Event.class,
+                            LoginProviders.NONE,
+                            LoginProviders::decide,
+                            LoginProviders::apply,
+                            state -> state.all().size() + " login providers");
+
+    public static final Singleton<AlertReceivers.Input, AlertReceivers.Event, AlertReceivers>
+            ALERT_RECEIVERS =
+                    new Singleton<>(
+                            SHARED_REGION,
+                            "alert-channels",
+                            AlertReceivers.Event.class,
+                            AlertReceivers.NONE,
+                            AlertReceivers::decide,
+                            AlertReceivers::apply,
+                            state -> state.all().size() + " alert channels");
+
+    /** Only admins may read the events of these. */
+    public static final List<Singleton<?, ?, ?>> CONFIDENTIAL =
+            List.of(ACCOUNTS, REVOKED_SESSIONS, SECOND_FACTORS, LOGIN_PROVIDERS, ALERT_RECEIVERS);
+
     public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
                     MEMBERS,
@@ -181,7 +221,10 @@ public final class Singletons {
                     SHUTDOWN,
                     CAPACITY_POLICY,
                     BACKUP_JOBS,
-                    TASKS);
+                    TASKS,
+                    SECOND_FACTORS,
+                    LOGIN_PROVIDERS,
+                    ALERT_RECEIVERS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

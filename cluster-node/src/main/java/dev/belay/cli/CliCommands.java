@@ -3,6 +3,7 @@ package dev.belay.cli;
 import dev.belay.cli.access.AccountCommands;
 import dev.belay.cli.access.LoginCommand;
 import dev.belay.cli.access.LogoutCommand;
+import dev.belay.cli.access.ProviderCommand;
 import dev.belay.cli.apply.ApplyCommand;
 import dev.belay.cli.backup.BackupCommand;
 import dev.belay.cli.cluster.ArmCommands;
@@ -77,6 +78,7 @@ public final class CliCommands {
                 new SpreadCommand(environment),
                 new AccountCommands.UserCommand(environment),
                 new AccountCommands.TokenCommand(environment),
+                new ProviderCommand(environment),
                 new LoginCommand(environment),
                 new LogoutCommand(environment),
                 new UpdateCommand(environment));

@@ -82,8 +82,7 @@ public record MailAccount(
         var server = setting(config, "server");
         if (!setting(config, "user").isEmpty()
                 && setting(config, "tls").equals("off")
-                && !server.equals("localhost")
-                && !HostAddress.isLoopback(server)) {
+                && !AlertSettings.isLocalServer(server)) {
             errors.add(
                     config,
                     PREFIX + "tls",

@@ -3,6 +3,7 @@ package dev.belay.http;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.Accounts.Identity;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.LoginProvider;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SpecPermissions;
@@ -172,5 +173,10 @@ public record Caller(
             throw new ProblemException(
                     forbidden(denial.get().reason() + ": " + String.join(", ", names)));
         }
+    }
+
+    /** Returns whether the caller has logged in with a password that Belay stores. */
+    public boolean isLocalUser() {
+        return authMethod.startsWith("login ") && !LoginProvider.isExternal(name);
     }
 }

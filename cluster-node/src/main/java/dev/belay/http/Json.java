@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.introspect.Annotated;
 import com.fasterxml.jackson.databind.introspect.AnnotatedMethod;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.input.Mappers;
@@ -31,6 +32,7 @@ public final class Json {
                     .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
                     .annotationIntrospector(new ScalarRecordIntrospector())
                     .addMixIn(SecretHash.class, RedactedMixIn.class)
+                    .addMixIn(Secret.class, RedactedMixIn.class)
                     .addMixIn(MembershipEvent.JoinTokenCreated.class, OmitHashMixIn.class)
                     .addMixIn(MembershipEvent.NodeAdded.class, OmitHashMixIn.class)
                     .addMixIn(AdoptedDomain.class, OmitDefinitionMixIn.class)

@@ -21,6 +21,9 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         @WireName("FOREIGN_PAGE")
         CROSS_SITE_REQUEST(403, "Cross-site request blocked"),
         FORBIDDEN(403, "Permission denied"),
+        PROVIDER_UNAVAILABLE(503, "The login provider is unavailable"),
+        CODE_REQUIRED(401, "One-time code required"),
+        TOTP_REQUIRED(403, "Two-factor login must be set up"),
         UNKNOWN_PATH(404, "No such path"),
         VM_NOT_FOUND(404, "No such VM"),
         SERVER_NOT_FOUND(404, "No such server"),

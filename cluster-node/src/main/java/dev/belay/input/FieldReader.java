@@ -364,4 +364,23 @@ public final class FieldReader {
         knownFields.add(field);
         return Optional.ofNullable(node.get(field)).filter(value -> !value.isNull());
     }
+
+    /** Like {@link #text}, but an error never quotes the value. */
+    public Optional<String> secret(String field, int maxLength) {
+        return get(field)
+                .filter(value -> {
+                    var text = value.asText();
+                    boolean isValid =
+                            !text.isBlank()
+                                    && text.length() <= maxLength
+                                    && text.chars().noneMatch(Character::isISOControl);
+                    if (!isValid) {
+                        addError(
+                                field,
+                                "expected one line of 1 to %d characters".formatted(maxLength));
+                    }
+                    return isValid;
+                })
+                .map(JsonNode::asText);
+    }
 }

@@ -1,9 +1,12 @@
 package dev.belay.tls;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -170,8 +173,15 @@ public final class ClientTls {
 
     private static SSLContext createContext(Path file)
             throws GeneralSecurityException, IOException {
+        try (var in = Files.newInputStream(file)) {
+            return createContext(in);
+        }
+    }
+
+    private static SSLContext createContext(InputStream pem)
+            throws GeneralSecurityException, IOException {
         var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        factory.init(loadTrustStore(file));
+        factory.init(loadTrustStore(pem));
         var context = SSLContext.getInstance("TLS");
         context.init(null, factory.getTrustManagers(), null);
         return context;
@@ -184,18 +194,21 @@ public final class ClientTls {
                 .findFirst();
     }
 
-    private static KeyStore loadTrustStore(Path file) throws GeneralSecurityException, IOException {
+    private static KeyStore loadTrustStore(InputStream pem)
+            throws GeneralSecurityException, IOException {
         var store = KeyStore.getInstance(KeyStore.getDefaultType());
         store.load(null, null);
-        try (var in = Files.newInputStream(file)) {
-            for (var certificate :
-                    CertificateFactory.getInstance("X.509").generateCertificates(in)) {
-                store.setCertificateEntry(String.valueOf(store.size()), certificate);
-            }
+        for (var certificate : CertificateFactory.getInstance("X.509").generateCertificates(pem)) {
+            store.setCertificateEntry(String.valueOf(store.size()), certificate);
         }
         if (store.size() == 0) {
             throw new CertificateException("no certificates found");
         }
         return store;
+    }
+
+    /** Returns a context that trusts only the certificates in this PEM text. */
+    public static SSLContext trustingOnly(String pem) throws GeneralSecurityException, IOException {
+        return createContext(new ByteArrayInputStream(pem.getBytes(StandardCharsets.US_ASCII)));
     }
 }

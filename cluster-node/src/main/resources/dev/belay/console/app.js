@@ -9,6 +9,7 @@ import { html, nothing, render } from './lit-html.js';
 import { completeMove, fragmentWithLogin, prepareMove } from './login-move.js';
 import * as newVm from './new-vm.js';
 import * as nodes from './nodes.js';
+import { completeOidcLogin, providerButtons } from './oidc.js';
 import { dialog } from './orders.js';
 import * as overview from './overview.js';
 import { explain } from './remedies.js';
@@ -17,6 +18,7 @@ import * as server from './server.js';
 import { sidebar } from './sidebar.js';
 import * as storage from './storage.js';
 import * as terminal from './terminal.js';
+import { setUpButton } from './totp.js';
 import { nodeLinks } from './ui.js';
 import * as vms from './vm-table.js';
 import * as vm from './vm.js';
@@ -82,23 +84,29 @@ function old(known) {
   </div>`;
 }
 
-function refused({ status, detail, hint, accounts, refusal }) {
+function refused({ status, type, detail, hint, accounts, refusal }) {
+  if (type?.endsWith(':totp-required')) {
+    return html`${overview.headline('quiet', '?', 'Two-factor login is required', 'Set it up to continue.')}
+      <p class="actions">${setUpButton()} <button @click=${logout}>Log out</button></p>`;
+  }
   if (status !== 401) {
     return html`${overview.headline('bad', '✕', 'Request failed', explain(detail))}<p>${explain(hint)}</p>`;
   }
   const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint.replace(/(:| An admin can look up user names:) belay .*/, '.').replace('..', '.')}</p>` : nothing;
   return accounts
-    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your Belay username and password.')}
+    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your username and password. For a company account, the name is USER@DIRECTORY.')}
       <form class="token" @submit=${login}>
         ${isFirstTime
           ? html`<label>Invitation code <input name="invitation" autocomplete="off" required></label>`
           : html`<label>Username <input name="name" autocomplete="username" required></label>`}
         <label>Password <input name="password" type="password" minlength=${isFirstTime ? 8 : 1} autocomplete=${isFirstTime ? 'new-password' : 'current-password'} required></label>
+        ${refusal?.type?.endsWith(':code-required') ? html`<label>Code <input name="code" autocomplete="one-time-code" required></label>` : nothing}
         <button>Log in</button>
       </form>
       <p><label><input type="checkbox" @change=${reveal}> Show password</label></p>
       ${wrong}
-      <p><button @click=${otherForm}>${isFirstTime ? 'Back to login' : 'Use an invitation code'}</button></p>`
+      <p><button @click=${otherForm}>${isFirstTime ? 'Back to login' : 'Use an invitation code'}</button></p>
+      ${isFirstTime ? nothing : providerButtons()}`
     : html`${overview.headline('quiet', '?', 'Log in', 'Enter the shared token of this cluster.')}
       <form class="token" @submit=${login}>
         <label>Token <input name="token" type="password" autocomplete="current-password" required></label>
@@ -140,6 +148,7 @@ addEventListener('hashchange', () => {
   draw();
   look();
 });
+await completeOidcLogin();
 await completeMove();
 draw();
 follow(needs, draw);

@@ -49,7 +49,7 @@ export const clusterOrders = {
   endEncryption: () => ({ label: 'Turn encryption off', title: 'Turn encryption off?', text: 'Anyone on the cluster network can then control the cluster.', method: 'DELETE', path: 'cluster/encryption' }),
   cancelShutdown: () => ({ label: 'Cancel shutdown', title: 'Cancel the cluster shutdown?', text: 'Its VMs start again.', method: 'DELETE', path: 'cluster/shutdown', isDangerous: false }),
   testAlerts: () => ({
-    label: 'Send test alert', title: 'Send a test alert', text: 'It goes to all recipients that are configured on the node that serves this page.', path: 'alerts/test',
+    label: 'Send test alert', title: 'Send a test alert', text: 'The node that serves this page sends it through all of its channels.', path: 'alerts/test',
     result: (/** @type {{way: string, fault: string, said: string}[]} */ all) =>
       items(all.map(({ way, fault, said }) => item(way, fault || said, fault ? '✕ failed' : '✓ sent')), 'No recipients are configured.'),
   }),

@@ -23,6 +23,7 @@ import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
  * @typedef {object} Order
  * @property {string} title
  * @property {string} text
+ * @property {unknown} [content] is shown below the text
  * @property {string} [label] of the confirm button
  * @property {Input[]} [inputs] without `body`, they are sent as query parameters
  * @property {string} [method]
@@ -101,7 +102,7 @@ function control(/** @type {Input} */ { name, now = '', choices, type, placehold
   if (choices) {
     return html`<select name=${name} ?required=${isRequired}>${choices().map(([value, label]) => html`<option value=${value} ?selected=${value === now}>${label}</option>`)}</select>`;
   }
-  return type === 'lines' ? html`<textarea name=${name} rows="4" spellcheck="false" ?required=${isRequired}></textarea>`
+  return type === 'lines' ? html`<textarea name=${name} rows="4" spellcheck="false" placeholder=${placeholder} ?required=${isRequired} .value=${now}></textarea>`
     : html`<input name=${name} type=${type ?? 'text'} value=${now} placeholder=${placeholder} ?required=${isRequired} ?disabled=${isFixed}
       autocomplete="off" autocapitalize="off" spellcheck="false">`;
 }
@@ -110,6 +111,7 @@ export const dialog = (/** @type {Session | undefined} */ me) => html`<dialog ar
   <h2 id="order">${shown.order.title}</h2>
   ${shown.result ? html`${shown.result}<p class="actions"><button @click=${leave}>Close</button></p>` : html`<form @submit=${give}>
     <p>${shown.order.text}</p>
+    ${shown.order.content}
     ${shown.order.inputs?.map((input) => html`<label>${input.label} ${control(input)}</label>`)}
     ${refusal(shown.problem)}
     ${shown.isSent && shown.order.progress ? html`<p role="status">${shown.order.progress()}</p>` : nothing}

@@ -48,6 +48,7 @@ const REMEDIES = {
   'drill': (name) => link('Run drill', `what-if/${name || cluster.answers?.overview.nodes[0].name}`),
   'events': (name) => link('Activity', `activity/${name}`),
   'image': page('Images', 'storage'),
+  'provider': page('Company login', 'admin'),
   'server activate': onServer('exitMaintenance'),
   'server add': onCluster('addServer'),
   'server confirm-off': onServer('confirmOff'),

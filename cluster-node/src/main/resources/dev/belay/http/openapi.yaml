@@ -1195,6 +1195,51 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /alert-channels:
+    get:
+      tags: [cluster]
+      operationId: listAlertChannels
+      x-role: admin
+      summary: 'List the alert channels that are stored in the cluster, without their secrets'
+      responses:
+        '200': {description: The full list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/AlertChannel'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /alert-channels/{name}:
+    parameters: [{name: name, in: path, required: true, description: The name of the alert channel, schema: {type: string}}]
+    put:
+      tags: [cluster]
+      operationId: setAlertChannel
+      x-role: admin
+      summary: Add or replace an alert channel
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/AlertChannelSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/AlertChannelSettings'}}
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/AlertChannel'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [cluster]
+      operationId: removeAlertChannel
+      x-role: admin
+      summary: Remove an alert channel
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Removed'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /alerts/test:
     post:
       tags: [cluster]
@@ -1248,6 +1293,225 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /session/totp/key:
+    post:
+      tags: [access]
+      operationId: createTotpKey
+      x-role: viewer
+      summary: Create a key for an authenticator app, without storing it
+      responses:
+        '200': {description: The key, content: {application/json: {schema: {$ref: '#/components/schemas/TotpKey'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Failure'}
+  /session/totp:
+    put:
+      tags: [access]
+      operationId: enableTotp
+      x-role: viewer
+      summary: 'Turn two-factor login on, and end your other sessions'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/TotpSetup'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/TotpSetup'}}
+      responses:
+        '200': {description: The recovery codes. They are shown only once, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryCodes'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /session/totp/disable:
+    post:
+      tags: [access]
+      operationId: disableTotp
+      x-role: viewer
+      summary: Turn two-factor login off
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/TotpProof'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/TotpProof'}}
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/TotpPolicy'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /totp-requirement:
+    put:
+      tags: [access]
+      operationId: requireTotp
+      x-role: admin
+      summary: Require two-factor login of all local users
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/TotpPolicy'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [access]
+      operationId: stopRequiringTotp
+      x-role: admin
+      summary: Stop requiring two-factor login
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/TotpPolicy'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /providers:
+    get:
+      tags: [access]
+      operationId: listProviders
+      x-role: admin
+      summary: 'List the login providers, without their secrets'
+      responses:
+        '200': {description: The full list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Provider'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /providers/{name}:
+    parameters: [{name: name, in: path, required: true, description: The name of the login provider, schema: {type: string}}]
+    put:
+      tags: [access]
+      operationId: setProvider
+      x-role: admin
+      summary: 'Add or replace a login provider. If that changes who may log in, its users are logged out'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/ProviderSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/ProviderSettings'}}
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Provider'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [access]
+      operationId: removeProvider
+      x-role: admin
+      summary: 'Remove a login provider, and log its users out'
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Removed'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /providers/{name}/test:
+    parameters: [{name: name, in: path, required: true, description: The name of the login provider, schema: {type: string}}]
+    post:
+      tags: [access]
+      operationId: testProvider
+      x-role: admin
+      summary: Ask each server of a login provider from this node
+      parameters:
+        - {name: user, in: query, description: Also look up this user and their role, schema: {type: string}}
+      responses:
+        '200': {description: One result for each server, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/ProviderTest'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Failure'}
+  /session/oidc:
+    get:
+      tags: [access]
+      operationId: listOidcProviders
+      x-role: anybody
+      summary: List the OpenID Connect providers
+      responses:
+        '200': {description: Their names, content: {application/json: {schema: {$ref: '#/components/schemas/OidcProviderNames'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      tags: [access]
+      operationId: finishOidcLogin
+      x-role: anybody
+      summary: Finish a browser's login with the provider's answer
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/OidcCallback'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/OidcCallback'}}
+      responses:
+        '200': {description: Set-Cookie contains the session token, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /oidc-logins/{name}:
+    parameters: [{name: name, in: path, required: true, description: The name of the login provider, schema: {type: string}}]
+    post:
+      tags: [access]
+      operationId: beginOidcLogin
+      x-role: anybody
+      summary: Begin a browser's login
+      responses:
+        '200': {description: Where to send the browser. Set-Cookie binds the login to it, content: {application/json: {schema: {$ref: '#/components/schemas/OidcRedirect'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /device-logins/{name}:
+    parameters: [{name: name, in: path, required: true, description: The name of the login provider, schema: {type: string}}]
+    post:
+      tags: [access]
+      operationId: beginDeviceLogin
+      x-role: anybody
+      summary: Begin a login by device flow
+      responses:
+        '200': {description: What to show the user, content: {application/json: {schema: {$ref: '#/components/schemas/DeviceLogin'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    put:
+      tags: [access]
+      operationId: pollDeviceLogin
+      x-role: anybody
+      summary: Finish a login by device flow
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/DevicePoll'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/DevicePoll'}}
+      responses:
+        '200': {description: Set-Cookie contains the session token, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '202': {description: The user has not confirmed it yet, content: {application/json: {schema: {$ref: '#/components/schemas/DevicePending'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /users:
     get:
       tags: [access]
@@ -1281,6 +1545,27 @@ paths:
         default: {$ref: '#/components/responses/Failure'}
   /users/{name}:
     parameters: [{$ref: '#/components/parameters/account'}]
+    patch:
+      tags: [access]
+      operationId: changeRole
+      x-role: admin
+      summary: 'Replace the role and VMs of a user, also in open sessions'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Permissions'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/Permissions'}}
+      responses:
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Changed'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
     delete:
       tags: [access]
       operationId: removeUser
@@ -1618,7 +1903,7 @@ paths:
     get:
       tags: [node]
       operationId: metrics
-      x-role: viewer
+      x-role: metrics
       summary: Get Prometheus metrics
       responses:
         '200': {description: Metrics, content: {text/plain: {schema: {type: string}}}}
@@ -2060,7 +2345,7 @@ components:
       description: 'Problem types: invalid-parameter, malformed-body'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unauthorized:
-      description: 'Problem type: unauthorized'
+      description: 'Problem types: unauthorized, code-required'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     NotFound:
       description: 'Problem types: vm-not-found, server-not-found, disk-not-found, image-not-found, account-not-found'
@@ -2087,10 +2372,10 @@ components:
       description: 'Problem types: invalid-spec, no-server-fits, unsupported, invalid-body, invalid-source'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unavailable:
-      description: 'Problem types: outcome-unknown, not-answering, not-ready'
+      description: 'Problem types: outcome-unknown, not-answering, not-ready, provider-unavailable'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Failure:
-      description: 'Problem types that any request can return: malformed-request, foreign-page, forbidden, slow-body, too-many-requests, internal'
+      description: 'Problem types that any request can return: malformed-request, foreign-page, forbidden, totp-required, slow-body, too-many-requests, internal'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
   schemas:
     VmName:
@@ -3042,7 +3327,7 @@ components:
         afterMs: {type: integer, format: int64, nullable: true, description: Time from failure detection until the VM was running again. Null if it kept running}
     Session:
       type: object
-      required: [open, name, role, vms, end, loginAt, certificate]
+      required: [open, name, role, vms, end, loginAt, certificate, totp, totpRequired]
       properties:
         open: {type: boolean}
         name: {type: string, description: The username. The value somebody means that this node requires no login}
@@ -3051,6 +3336,8 @@ components:
         end: {type: string, format: date-time, nullable: true, description: 'When the session expires, or null if it does not'}
         loginAt: {type: string, nullable: true, description: 'The URL for remote logins, or null if it is the configured address'}
         certificate: {type: string, nullable: true, description: Fingerprint of the self-signed certificate served at that URL}
+        totp: {type: boolean, description: Whether the user has two-factor login}
+        totpRequired: {type: boolean, description: Whether all local users need it}
     Closed:
       type: object
       required: [open]
@@ -3064,17 +3351,19 @@ components:
         invitation: {type: string, maxLength: 500, description: Replaces name at the first login. Either the invitation code or the whole line printed by belay user add}
         password: {type: string, description: 'At the first login, a new password of at least 8 characters'}
         from: {type: string, description: A client name to show in the session list}
-    Role: {type: string, enum: [VIEWER, OPERATOR, ADMIN]}
+        code: {type: string, description: 'A one-time code or recovery code. Send it after the problem code-required'}
+    Role: {type: string, enum: [METRICS, VIEWER, OPERATOR, ADMIN]}
     Vms: {type: array, items: {type: string}, description: 'Restricts access to VMs that match these patterns, with * as a wildcard. Empty grants access to all VMs and the cluster'}
     User:
       type: object
-      required: [name, role, vms, invitedUntil, logins]
+      required: [name, role, vms, invitedUntil, logins, totp]
       properties:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
         vms: {$ref: '#/components/schemas/Vms'}
         invitedUntil: {type: string, format: date-time, nullable: true, description: 'When the invitation expires, or null if the user has set a password'}
         logins: {type: array, items: {$ref: '#/components/schemas/LoginEntry'}}
+        totp: {type: boolean, description: Whether the user has two-factor login}
     LoginEntry:
       type: object
       required: [from, end]
@@ -3107,12 +3396,179 @@ components:
         vms: {$ref: '#/components/schemas/Vms'}
         end: {type: string, format: date-time}
         expired: {type: boolean}
+    Permissions:
+      type: object
+      required: [role]
+      properties:
+        role: {type: string, description: 'viewer, operator or admin'}
+        vms: {$ref: '#/components/schemas/Vms'}
+    Changed:
+      type: object
+      required: [changed, warnings]
+      properties:
+        changed: {type: string}
+        warnings: {type: array, items: {type: string}}
+    TotpKey:
+      type: object
+      required: [key, uri, qr]
+      properties:
+        key: {type: string, description: In Base32}
+        uri: {type: string}
+        qr: {type: array, items: {type: string}, description: 'The URI as a QR code without its border. Each row has 1 for a dark module, and 0 for a light one'}
+    TotpProof:
+      type: object
+      required: [password, code]
+      properties:
+        password: {type: string}
+        code: {type: string, description: A one-time code or recovery code}
+    TotpSetup:
+      type: object
+      required: [password, key, code]
+      properties:
+        password: {type: string}
+        key: {type: string}
+        code: {type: string, description: The current code for that key}
+    RecoveryCodes:
+      type: object
+      required: [recoveryCodes]
+      properties:
+        recoveryCodes: {type: array, items: {type: string}}
+    TotpPolicy:
+      type: object
+      required: [totpRequired]
+      properties:
+        totpRequired: {type: boolean}
+    Directory:
+      type: object
+      required: [name, servers, caCertificate, baseDn, bindDn, userAttribute, groups]
+      properties:
+        name: {type: string}
+        servers: {type: array, items: {type: string}, description: 'Up to 4 URLs. ldap:// uses StartTLS'}
+        caCertificate: {type: string, nullable: true, description: In PEM. Defaults to the system's certificate authorities}
+        baseDn: {type: string, description: It must contain the users and their groups}
+        bindDn: {type: string}
+        userAttribute: {type: string, default: sAMAccountName}
+        groups: {type: array, items: {$ref: '#/components/schemas/GroupRole'}}
+    DirectorySettings:
+      type: object
+      required: [servers, baseDn, bindDn, groups]
+      properties:
+        bindPassword: {type: string, description: 'Defaults to the current one, unless a server or the certificate is new'}
+        servers: {type: array, items: {type: string}, description: 'Up to 4 URLs. ldap:// uses StartTLS'}
+        caCertificate: {type: string, nullable: true, description: In PEM. Defaults to the system's certificate authorities}
+        baseDn: {type: string, description: It must contain the users and their groups}
+        bindDn: {type: string}
+        userAttribute: {type: string, default: sAMAccountName}
+        groups: {type: array, items: {$ref: '#/components/schemas/GroupRole'}}
+    GroupRole:
+      type: object
+      required: [group, role]
+      properties:
+        group: {type: string, description: 'A distinguished name, or a value of the groups claim'}
+        role: {type: string, description: 'viewer, operator or admin'}
+        vms: {$ref: '#/components/schemas/Vms'}
+    ProviderTest:
+      type: object
+      required: [server, works, result, groups]
+      properties:
+        server: {type: string}
+        works: {type: boolean}
+        result: {type: string}
+        groups: {type: array, items: {type: string}, description: 'All groups of the user, including nested ones'}
+    Provider: {oneOf: [{$ref: '#/components/schemas/Directory'}, {$ref: '#/components/schemas/OidcProvider'}]}
+    ProviderSettings: {oneOf: [{$ref: '#/components/schemas/DirectorySettings'}, {$ref: '#/components/schemas/OidcSettings'}]}
+    OidcProvider:
+      type: object
+      required: [name, issuer, caCertificate, clientId, scopes, groupsClaim, groups]
+      properties:
+        name: {type: string}
+        issuer: {type: string}
+        caCertificate: {type: string, nullable: true, description: In PEM. Defaults to the system's certificate authorities}
+        clientId: {type: string}
+        scopes: {type: array, items: {type: string}, description: Requested besides openid and profile}
+        groupsClaim: {type: string, default: groups}
+        groups: {type: array, items: {$ref: '#/components/schemas/GroupRole'}}
+    OidcSettings:
+      type: object
+      required: [issuer, clientId, groups]
+      properties:
+        clientSecret: {type: string, description: 'Defaults to the current one, unless the issuer, client or certificate is new'}
+        issuer: {type: string}
+        caCertificate: {type: string, nullable: true, description: In PEM. Defaults to the system's certificate authorities}
+        clientId: {type: string}
+        scopes: {type: array, items: {type: string}, description: Requested besides openid and profile}
+        groupsClaim: {type: string, default: groups}
+        groups: {type: array, items: {$ref: '#/components/schemas/GroupRole'}}
+    OidcProviderNames:
+      type: object
+      required: [providers]
+      properties:
+        providers: {type: array, items: {type: string}}
+    OidcRedirect:
+      type: object
+      required: [url]
+      properties:
+        url: {type: string}
+    OidcCallback:
+      type: object
+      required: [code, state]
+      properties:
+        code: {type: string}
+        state: {type: string}
+        iss: {type: string}
+    DeviceLogin:
+      type: object
+      required: [deviceCode, userCode, url, intervalSeconds, expiresInSeconds]
+      properties:
+        deviceCode: {type: string}
+        userCode: {type: string}
+        url: {type: string}
+        intervalSeconds: {type: integer, format: int64}
+        expiresInSeconds: {type: integer, format: int64}
+    DevicePoll:
+      type: object
+      required: [deviceCode]
+      properties:
+        deviceCode: {type: string}
+        from: {type: string, description: A client name to show in the session list}
+    DevicePending:
+      type: object
+      required: [slowDown]
+      properties:
+        slowDown: {type: boolean, description: Whether to poll 5 seconds less often}
+    AlertChannel:
+      type: object
+      description: 'A webhook has host and format, and a mail channel has the other fields'
+      required: [name]
+      properties:
+        name: {type: string}
+        host: {type: string}
+        to: {type: string, description: 'Recipients, separated by commas'}
+        server: {type: string}
+        port: {type: integer, format: int32, description: 0 for the usual port}
+        tls: {type: string, enum: [starttls, 'on', 'off']}
+        user: {type: string}
+        from: {type: string}
+        format: {type: string, description: The format of a webhook. auto detects it from the URL}
+    AlertChannelSettings:
+      type: object
+      description: 'A webhook needs url, and a mail channel needs to and server'
+      properties:
+        url: {type: string}
+        password: {type: string, description: 'Defaults to the current one, unless server, port, tls or user is new'}
+        to: {type: string, description: 'Recipients, separated by commas'}
+        server: {type: string}
+        port: {type: integer, format: int32, description: 0 for the usual port}
+        tls: {type: string, enum: [starttls, 'on', 'off']}
+        user: {type: string}
+        from: {type: string}
+        format: {type: string, description: The format of a webhook. auto detects it from the URL}
     TokenWish:
       type: object
       required: [name, role, forSeconds]
       properties:
         name: {type: string, pattern: '^[a-z][a-z0-9.-]{0,39}$'}
-        role: {type: string, description: 'viewer, operator or admin'}
+        role: {type: string, description: 'metrics, viewer, operator or admin'}
         vms: {$ref: '#/components/schemas/Vms'}
         forSeconds: {type: integer, format: int32, minimum: 60, maximum: 31622400}
     NewToken:
@@ -3129,6 +3585,7 @@ components:
       required: [removed]
       properties:
         removed: {type: string}
+        warnings: {type: array, items: {type: string}, description: Only for a user}
     Disarming:
       type: object
       description: 'While automatic failover is armed, all fields except the first are null'

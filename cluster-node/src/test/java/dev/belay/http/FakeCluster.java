@@ -974,7 +974,7 @@ public final class FakeCluster
                         ImportFeature.resources(api, importStagingArea),
                         AdoptionFeature.resources(api, importStagingArea),
                         MembershipFeature.resources(api, membershipContext()),
-                        AlertFeature.resources(() -> testAlertResults));
+                        AlertFeature.resources(api, () -> testAlertResults));
         return HttpApi.create(
                 resources.flatMap(List::stream).toList(), new AccessControl(api, this));
     }

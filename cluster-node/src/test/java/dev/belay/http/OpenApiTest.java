@@ -335,6 +335,7 @@ class OpenApiTest {
             case MALFORMED_REQUEST,
                     CROSS_SITE_REQUEST,
                     FORBIDDEN,
+                    TOTP_REQUIRED,
                     UNKNOWN_PATH,
                     METHOD_NOT_ALLOWED,
                     BODY_TIMEOUT,

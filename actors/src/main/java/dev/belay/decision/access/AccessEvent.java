@@ -34,4 +34,9 @@ public sealed interface AccessEvent extends JournalEvent {
             implements AccessEvent {}
 
     record TokenRemoved(Instant at, String name) implements AccessEvent {}
+
+    record RoleChanged(Instant at, String name, Permissions permissions) implements AccessEvent {}
+
+    record ExternalUserVerified(Instant at, String name, Permissions permissions)
+            implements AccessEvent {}
 }

@@ -44,6 +44,18 @@ public sealed interface AccessInput {
     /** Gives a session a new secret, for a browser that continues on another node. */
     record MoveLogin(SecretHash oldHash, SecretHash newHash) implements AccessInput {}
 
+    /** The sender has verified the user with the login provider. */
+    record LogInExternal(
+            String name, Permissions permissions, String clientName, SecretHash sessionHash)
+            implements AccessInput {}
+
+    record LogOutProvider(String provider) implements AccessInput {}
+
+    record LogOutOthers(String name, SecretHash sessionHash) implements AccessInput {}
+
+    /** Also applies to the user's open sessions. */
+    record ChangeRole(String name, Permissions permissions) implements AccessInput {}
+
     record IssueToken(
             String name,
             @WireName("may") Permissions permissions,

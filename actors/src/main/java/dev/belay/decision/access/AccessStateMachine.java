@@ -47,13 +47,35 @@ public final class AccessStateMachine {
     /** Audit records use these names for callers that have no account. */
     private static final Set<String> RESERVED_NAMES = Set.of("root", "somebody", "token-file");
 
+    private static final String METRICS_IS_FOR_TOKENS = "The metrics role is only for API tokens";
+
     private AccessStateMachine() {}
 
     public static Decision<AccessEvent, Void> decide(
             Accounts accounts, Instant at, AccessInput input) {
         return switch (input) {
+            case AccessInput.LogInExternal login -> ExternalUsers.logIn(accounts, at, login);
+            case AccessInput.LogOutProvider(var provider) ->
+                    ExternalUsers.logOutAll(accounts, at, provider);
+            case AccessInput.ResetPassword(var name, _) when LoginProvider.isExternal(name) ->
+                    rejected(Reason.UNSUPPORTED, "The login provider manages this user's password");
+            case AccessInput.ChangeRole(var name, _) when LoginProvider.isExternal(name) ->
+                    rejected(
+                            Reason.UNSUPPORTED,
+                            "This user's role follows from the login provider's groups");
+            case AccessInput.AddUser(_, var permissions, _)
+                    when permissions.role() == Role.METRICS ->
+                    rejected(Reason.UNSUPPORTED, METRICS_IS_FOR_TOKENS);
             case AccessInput.AddUser(var name, var permissions, var invitationHash) ->
-                    validateNewAccount(accounts, name, permissions, accounts.users().size())
+                    validateNewAccount(
+                                    accounts,
+                                    name,
+                                    permissions,
+                                    (int)
+                                            accounts.users().stream()
+                                                    .filter(user ->
+                                                            !LoginProvider.isExternal(user.name()))
+                                                    .count())
                             .<Decision<AccessEvent, Void>>map(rejection -> rejection)
                             .orElseGet(() ->
                                     accepted(
@@ -98,6 +120,14 @@ public final class AccessStateMachine {
                             .findFirst()
                             .map(user -> accepted(new LoggedOut(at, user.name(), sessionHash)))
                             .orElseGet(() -> new Ignored<>("no such session"));
+            case AccessInput.LogOutOthers(var name, var sessionHash) -> {
+                var logouts =
+                        accounts.user(name).stream()
+                                .flatMap(user -> otherLogouts(user, at, sessionHash))
+                                .toArray(AccessEvent[]::new);
+                yield logouts.length == 0 ? new Ignored<>("no other session") : accepted(logouts);
+            }
+            case AccessInput.ChangeRole change -> changeRole(accounts, at, change);
             case AccessInput.MoveLogin move -> moveLogin(accounts, at, move);
             case AccessInput.ResetPassword(var name, var invitationHash) ->
                     accounts.user(name)
@@ -131,11 +161,7 @@ public final class AccessStateMachine {
         if (user.isEmpty()) {
             return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
         }
-        var logouts =
-                user.get().sessions().stream()
-                        .map(Credential::secretHash)
-                        .filter(sessionHash -> !sessionHash.equals(change.sessionHash()))
-                        .map(sessionHash -> new LoggedOut(at, change.name(), sessionHash));
+        var logouts = otherLogouts(user.get(), at, change.sessionHash());
         return accepted(
                 Stream.concat(
                                 Stream.of(
@@ -143,6 +169,31 @@ public final class AccessStateMachine {
                                                 at, change.name(), change.newPasswordHash())),
                                 logouts)
                         .toArray(AccessEvent[]::new));
+    }
+
+    private static Stream<LoggedOut> otherLogouts(User user, Instant at, SecretHash keptSession) {
+        return user.sessions().stream()
+                .map(Credential::secretHash)
+                .filter(sessionHash -> !sessionHash.equals(keptSession))
+                .map(sessionHash -> new LoggedOut(at, user.name(), sessionHash));
+    }
+
+    private static Decision<AccessEvent, Void> changeRole(
+            Accounts accounts, Instant at, AccessInput.ChangeRole change) {
+        var user = accounts.user(change.name());
+        if (user.isEmpty()) {
+            return rejected(Reason.NOT_FOUND, "No such user: " + change.name());
+        }
+        var problem =
+                change.permissions().role() == Role.METRICS
+                        ? Optional.of(METRICS_IS_FOR_TOKENS)
+                        : change.permissions().problem();
+        if (problem.isPresent()) {
+            return rejected(Reason.UNSUPPORTED, problem.get());
+        }
+        return user.get().permissions().equals(change.permissions())
+                ? new Ignored<>("no change")
+                : accepted(new AccessEvent.RoleChanged(at, change.name(), change.permissions()));
     }
 
     /** The session keeps its expiry, so that moving cannot prolong it. */
@@ -207,10 +258,8 @@ public final class AccessStateMachine {
                                     ? "The name %s is reserved".formatted(name)
                                     : "Names must be 1 to 40 characters (a-z, 0-9, '.' and '-') and start with a letter"));
         }
-        if (permissions.role() == Role.ADMIN && !permissions.isForAllVms()) {
-            return Optional.of(
-                    unsupported(
-                            "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list"));
+        if (permissions.problem().isPresent()) {
+            return permissions.problem().map(reason -> unsupported(reason));
         }
         // A user who never set a password may be added again, which issues a new invitation.
         boolean hasPassword = accounts.user(name).flatMap(User::passwordHash).isPresent();
@@ -257,6 +306,13 @@ public final class AccessStateMachine {
                                                             Optional.of(invitation),
                                                             List.of())))
                                     .toList(),
+                            accounts.tokens());
+            case AccessEvent.RoleChanged(_, var name, var permissions) ->
+                    updateUser(accounts, name, user -> user.withPermissions(permissions));
+            case AccessEvent.ExternalUserVerified verified ->
+                    new Accounts(
+                            nextVersion,
+                            ExternalUsers.apply(accounts, verified),
                             accounts.tokens());
             case PasswordSet(_, var name, var passwordHash) ->
                     updateUser(accounts, name, user -> user.withPassword(passwordHash));

@@ -51,6 +51,10 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
             return new User(name, permissions, Optional.of(newHash), Optional.empty(), sessions);
         }
 
+        User withPermissions(Permissions newPermissions) {
+            return new User(name, newPermissions, passwordHash, invitation, sessions);
+        }
+
         User withSessions(List<Credential> newSessions) {
             return new User(name, permissions, passwordHash, invitation, newSessions);
         }
@@ -77,6 +81,13 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
 
     public Optional<User> user(String name) {
         return users.stream().filter(user -> user.name().equals(name)).findFirst();
+    }
+
+    /** Returns whether an admin can log in with a password that Belay stores itself. */
+    public boolean hasLocalAdmin() {
+        return users.stream()
+                .anyMatch(user ->
+                        user.permissions().role() == Role.ADMIN && user.passwordHash().isPresent());
     }
 
     public Optional<Token> token(String name) {

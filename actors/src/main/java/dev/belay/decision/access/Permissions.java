@@ -1,6 +1,7 @@
 package dev.belay.decision.access;
 
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
@@ -54,5 +55,13 @@ public record Permissions(Role role, List<String> vms) {
     /** Returns a description for users, such as "operator of web*". */
     public String describe() {
         return role.label() + (isForAllVms() ? "" : " of " + String.join(", ", vms));
+    }
+
+    /** Returns why nobody can be given these permissions. */
+    public Optional<String> problem() {
+        return role == Role.ADMIN && !isForAllVms()
+                ? Optional.of(
+                        "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list")
+                : Optional.empty();
     }
 }

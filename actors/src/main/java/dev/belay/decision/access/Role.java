@@ -4,6 +4,8 @@ import java.util.Locale;
 
 /** An access level. Each role includes the permissions of the roles declared before it. */
 public enum Role {
+    /** May only read the metrics. It is for tokens. */
+    METRICS,
     /** Has read-only access. */
     VIEWER,
     /** Can also manage VMs and evacuate servers. */

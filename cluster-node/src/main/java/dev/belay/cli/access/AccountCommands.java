@@ -35,7 +35,8 @@ public final class AccountCommands {
                 paramLabel = "viewer|operator|admin",
                 description = {
                     "viewer: read-only. operator: can also manage VMs and evacuate servers.",
-                    "admin: can also remove disks and nodes, and manage access"
+                    "admin: can also remove disks and nodes, and manage access.",
+                    "metrics: only for a token, which can then read nothing but the metrics"
                 })
         private String role = "";
 
@@ -48,7 +49,11 @@ public final class AccountCommands {
         private List<String> vms = List.of();
 
         ObjectNode toRequestBody(String name) {
-            var body = ApiClient.MAPPER.createObjectNode().put("name", name).put("role", role);
+            return toRequestBody().put("name", name);
+        }
+
+        ObjectNode toRequestBody() {
+            var body = ApiClient.MAPPER.createObjectNode().put("role", role);
             var vmNames = body.putArray("vms");
             vms.forEach(vmNames::add);
             return body;
@@ -116,6 +121,46 @@ public final class AccountCommands {
             });
         }
 
+        @Command(description = "Replace a user's role and VMs. This also applies to open sessions.")
+        int change(
+                @Parameters(paramLabel = "<name>", description = "User name") String name,
+                @Mixin RoleOptions roleOptions) {
+            return connection.run(session -> {
+                var response =
+                        session.client()
+                                .send(
+                                        "PATCH",
+                                        "/users/" + ApiPaths.encode(name),
+                                        ApiClient.Content.json(roleOptions.toRequestBody()));
+                printWarnings(session, response.body());
+                session.printSummary(response, () -> "The role of %s was changed.".formatted(name));
+            });
+        }
+
+        @Command(
+                description = {
+                    "Set up two-factor login for yourself, with an authenticator app. This ends your other sessions.",
+                    "Without a terminal, this command reads your password and the code from stdin, one per line."
+                })
+        int totp(@Option(names = "--off", description = "Turn it off") boolean off) {
+            return connection.run(off ? TotpDialog::disable : TotpDialog::enable);
+        }
+
+        @Command(
+                name = "require-totp",
+                description =
+                        "Require two-factor login of all local users. Until they set it up, they can do nothing else.")
+        int requireTotp(@Option(names = "--off", description = "Stop requiring it") boolean off) {
+            return connection.run(session ->
+                    session.printSummary(
+                            session.client()
+                                    .sendWithoutBody(off ? "DELETE" : "PUT", "/totp-requirement"),
+                            () ->
+                                    off
+                                            ? "Two-factor login is optional."
+                                            : "Two-factor login is required."));
+        }
+
         /**
          * Prints the invitation, whose code is in the JSON field "word". The hint about the web
          * console goes to stderr, because scripts parse stdout.
@@ -155,6 +200,7 @@ public final class AccountCommands {
                                     "name",
                                     "role",
                                     "vms",
+                                    "totp",
                                     "invitedUntil",
                                     "logins");
                             printLoginAddress(session, loginInfo.body());
@@ -233,7 +279,12 @@ public final class AccountCommands {
         return connection.run(session -> {
             var response =
                     session.client().sendWithoutBody("DELETE", pathPrefix + ApiPaths.encode(name));
+            printWarnings(session, response.body());
             session.printSummary(response, () -> name + " was removed.");
         });
+    }
+
+    private static void printWarnings(Session session, JsonNode body) {
+        body.path("warnings").forEach(warning -> session.report("WARNING: " + warning.asText()));
     }
 }

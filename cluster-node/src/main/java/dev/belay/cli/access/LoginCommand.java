@@ -3,6 +3,7 @@ package dev.belay.cli.access;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.CliException;
@@ -43,7 +44,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "login",
         description = {
-            "Log in to a cluster from this machine for 30 days. Later commands use the same node.",
+            "Log in to a cluster from this machine for 30 days, or 8 hours with a company account. Later commands use the same node.",
             "For your first login, get an invitation code from an admin (belay user add). You then choose a password."
         })
 public final class LoginCommand implements Callable<Integer> {
@@ -71,7 +72,7 @@ public final class LoginCommand implements Callable<Integer> {
     @Option(
             names = "--user",
             paramLabel = "<name>",
-            description = "User name. Prompted for if omitted")
+            description = "User name, or USER@DIRECTORY. Prompted for if omitted")
     private Optional<String> user = Optional.empty();
 
     @Option(
@@ -80,6 +81,13 @@ public final class LoginCommand implements Callable<Integer> {
             description =
                     "Fingerprint of the node's self-signed certificate, as shown by 'belay user list' on that node")
     private Optional<String> fingerprint = Optional.empty();
+
+    @Option(
+            names = "--provider",
+            paramLabel = "<name>",
+            description =
+                    "Log in through this OpenID Connect provider, with a browser on any device")
+    private Optional<String> provider = Optional.empty();
 
     public LoginCommand(Environment environment) {
         loginStore = new LoginStore(environment);
@@ -200,18 +208,16 @@ public final class LoginCommand implements Callable<Integer> {
         }
         var pinnedFingerprint = fingerprintToPin(nodeUri, stdin);
         var body = ApiClient.MAPPER.createObjectNode();
-        if (invitationCode == null) {
-            body.put("name", user.isPresent() ? user.get() : promptLine(stdin, "Name: "));
-            body.put("password", readPassword(stdin, "Password: "));
-        } else {
-            // An invitation code may end in ".FINGERPRINT". Strip that suffix, because Belay 0.2.0
-            // nodes reject it.
-            body.put("invitation", invitationCode.replaceFirst("\\..*", ""));
-            body.put("password", readNewPassword(stdin));
+        if (provider.isEmpty()) {
+            addCredentials(body, stdin);
         }
         body.put("from", localHostName());
         try (var client = createClient(nodeUri, pinnedFingerprint)) {
-            var login = client.logIn(Content.json(body));
+            var login =
+                    provider.isPresent()
+                            ? DeviceLogin.run(
+                                    client, provider.get(), body, spec.commandLine().getErr())
+                            : logInWithCodeIfNeeded(client, body, stdin);
             loginStore.save(nodeUri, login.sessionToken(), pinnedFingerprint);
             spec.commandLine()
                     .getOut()
@@ -220,6 +226,35 @@ public final class LoginCommand implements Callable<Integer> {
                                     .formatted(
                                             describeUser(login.body()),
                                             describeLifetime(login.body())));
+        }
+    }
+
+    private static ApiClient.LoginResult logInWithCodeIfNeeded(
+            ApiClient client, ObjectNode body, BufferedReader stdin)
+            throws IOException, InterruptedException {
+        try {
+            return client.logIn(Content.json(body));
+        } catch (CliException e) {
+            if (!e.code().equals("code-required")) {
+                throw e;
+            }
+            return client.logIn(
+                    Content.json(
+                            body.put(
+                                    "code",
+                                    promptLine(stdin, "One-time code or recovery code: "))));
+        }
+    }
+
+    private void addCredentials(ObjectNode body, BufferedReader stdin) throws IOException {
+        if (invitationCode == null) {
+            body.put("name", user.isPresent() ? user.get() : promptLine(stdin, "Name: "));
+            body.put("password", readPassword(stdin, "Password: "));
+        } else {
+            // An invitation code may end in ".FINGERPRINT". Strip that suffix, because Belay 0.2.0
+            // nodes reject it.
+            body.put("invitation", invitationCode.replaceFirst("\\..*", ""));
+            body.put("password", readNewPassword(stdin));
         }
     }
 
@@ -243,7 +278,9 @@ public final class LoginCommand implements Callable<Integer> {
         }
         var remaining =
                 Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
-        return " for %d days".formatted(remaining.plusHours(12).toDays());
+        return remaining.toDays() == 0
+                ? " for %d hours".formatted(remaining.plusMinutes(30).toHours())
+                : " for %d days".formatted(remaining.plusHours(12).toDays());
     }
 
     private static Optional<Console> terminal() {
@@ -269,7 +306,7 @@ public final class LoginCommand implements Callable<Integer> {
                 .orElseThrow(LoginCommand::missingInputError);
     }
 
-    private static String promptLine(BufferedReader stdin, String prompt) throws IOException {
+    static String promptLine(BufferedReader stdin, String prompt) throws IOException {
         var terminal = terminal();
         return terminal.isEmpty()
                 ? readRequiredLine(stdin)
@@ -284,7 +321,7 @@ public final class LoginCommand implements Callable<Integer> {
 
     private static CliException missingInputError() {
         return new CliException(
-                "No user name or password was entered.",
+                "A user name, password or one-time code is missing.",
                 "Enter them at the prompt, or pass them on stdin, one per line.");
     }
 

@@ -238,13 +238,14 @@ public final class ApiClient implements AutoCloseable {
 
     /** Exchanges credentials for a session token, which the API returns as a cookie. */
     public LoginResult logIn(Content content) throws InterruptedException {
+        return logIn("POST", "/session", content);
+    }
+
+    /** The result has an empty token if the node has not opened a session. */
+    public LoginResult logIn(String method, String path, Content content)
+            throws InterruptedException {
         var response =
-                send(
-                        "POST",
-                        "/session",
-                        Optional.of(content),
-                        RESPONSE_TIMEOUT,
-                        BodyHandlers.ofString());
+                send(method, path, Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString());
         var body = requireSuccess(parse(response)).body();
         var sessionToken =
                 response.headers()

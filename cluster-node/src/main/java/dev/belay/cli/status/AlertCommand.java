@@ -1,13 +1,18 @@
 package dev.belay.cli.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.SettingsFile;
+import java.nio.file.Path;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** Implements {@code belay alert}, which tests alert delivery. */
-@Command(name = "alert", description = "Test alert delivery.")
+@Command(name = "alert", description = "Manage and test alert channels.")
 public final class AlertCommand extends ApiCommand {
 
     public AlertCommand(Environment environment) {
@@ -23,7 +28,7 @@ public final class AlertCommand extends ApiCommand {
             if (response.body().isEmpty()) {
                 throw new CliException(
                         "No alert channel is configured on this node.",
-                        "Set belay.alerts.mail, command or webhook in its belay.conf, and restart it.");
+                        "Add one: belay alert set <name> -f <file>");
             }
             var channels = response.body();
             session.print(
@@ -42,6 +47,47 @@ public final class AlertCommand extends ApiCommand {
      * In the API response, "way" is the channel's name and "fault" is the error. For mail, "said"
      * is the receipt: the recipient and the mail server's reply.
      */
+    @Command(
+            description = "Add or replace an alert channel for all nodes.",
+            footer = {
+                "",
+                "The file is YAML. A webhook has url, and optionally format. A mail channel has to and server, and optionally port, tls, user, password and from."
+            })
+    int set(
+            @Parameters(paramLabel = "<name>", description = "Channel name") String name,
+            @Option(
+                            names = {"-f", "--file"},
+                            required = true,
+                            paramLabel = "<file>",
+                            description = "Its settings")
+                    Path file) {
+        return connection.run(session ->
+                session.printSummary(
+                        session.client().send("PUT", path(name), SettingsFile.read(file)),
+                        () -> name + " was saved. To try it: belay alert test"));
+    }
+
+    @Command(
+            description =
+                    "List the alert channels that are stored in the cluster. Those in belay.conf are not shown.")
+    int list() {
+        return connection.run(session ->
+                session.printTable(
+                        session.client().get("/alert-channels"), "name", "host", "to", "server"));
+    }
+
+    @Command(description = "Remove an alert channel.")
+    int remove(@Parameters(paramLabel = "<name>", description = "Channel name") String name) {
+        return connection.run(session ->
+                session.printSummary(
+                        session.client().sendWithoutBody("DELETE", path(name)),
+                        () -> name + " was removed."));
+    }
+
+    private static String path(String name) {
+        return "/alert-channels/" + ApiPaths.encode(name);
+    }
+
     private static String formatResult(JsonNode channel) {
         var error = channel.path("fault").asText();
         // Older Belay versions omit this field.

@@ -1,5 +1,7 @@
 package dev.belay.feature.access;
 
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.Role;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.HttpApi;
@@ -13,6 +15,7 @@ import dev.belay.input.FieldReader;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
@@ -32,11 +35,17 @@ import org.slf4j.LoggerFactory;
 public final class AccessControl extends AllDirectives implements HttpApi.Guard {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
 
+    /** What a user can do before setting up a second factor that is required. */
+    private static final Set<String> SETUP_OPERATIONS =
+            Set.of("showSession", "closeSession", "createTotpKey", "enableTotp");
+
+    private final ApiContext api;
     private final Authenticator authenticator;
     private final CrossSiteCheck crossSiteCheck;
     private final RequestRateLimiter rateLimiter;
 
     public AccessControl(ApiContext api, AccountStore accounts) {
+        this.api = api;
         var endpoint = api.endpoint();
         authenticator = new Authenticator(endpoint.tokenAuth(), accounts, Clock.systemUTC());
         crossSiteCheck = new CrossSiteCheck(endpoint, api.reader().nodes(), Path.of("/"));
@@ -79,6 +88,11 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                 .or(() ->
                         operation.flatMap(requestedOperation ->
                                 permissionRefusal(request, caller, requestedOperation)))
+                .or(() ->
+                        operation
+                                .map(Operation::id)
+                                .filter(id -> !SETUP_OPERATIONS.contains(id))
+                                .flatMap(_ -> totpRefusal(caller)))
                 .map(problem -> completeWithProblem(request, problem))
                 .orElseGet(() ->
                         operation.isPresent() || caller.isUnrestricted()
@@ -99,19 +113,29 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                     request.method().value(),
                     FieldReader.toDisplayText(request.getUri().getPathString()));
         }
-        // A session may expire while a response is streaming. The attached callback lets the
+        // A session may end, or lose its role, while a response is streaming. The attached callback
+        // lets the
         // handler detect that.
         return Reauthentication.attachCheck(
                 caller.attachTo(request),
                 () ->
                         authenticator
                                 .authenticate(request)
-                                .filter(currentCaller -> currentCaller.name().equals(caller.name()))
+                                .filter(current ->
+                                        current.name().equals(caller.name())
+                                                && current.permissions()
+                                                        .equals(caller.permissions())
+                                                && totpRefusal(current).isEmpty())
                                 .isPresent());
     }
 
     private boolean isAuthenticatedAndSameSite(HttpRequest request) {
-        return authenticator.authenticate(request).isPresent()
+        return authenticator
+                        .authenticate(request)
+                        .filter(caller ->
+                                caller.permissions().role().includes(Role.VIEWER)
+                                        && totpRefusal(caller).isEmpty())
+                        .isPresent()
                 && crossSiteRefusal(request).isEmpty();
     }
 
@@ -169,5 +193,16 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
         return authenticator.hasValidAuthorizationHeader(request)
                 ? Optional.empty()
                 : crossSiteCheck.findProblem(request);
+    }
+
+    private Optional<Problem> totpRefusal(Caller caller) {
+        var factors = api.state(Singletons.SECOND_FACTORS);
+        return factors.required() && caller.isLocalUser() && factors.find(caller.name()).isEmpty()
+                ? Optional.of(
+                        new Problem(
+                                Problem.Code.TOTP_REQUIRED,
+                                "This cluster requires two-factor login. Nothing was changed.",
+                                "Set it up: belay user totp"))
+                : Optional.empty();
     }
 }

@@ -28,6 +28,14 @@ public final class AccessFeature {
     }
 
     public static List<Resource> resources(ApiContext api, AccountStore accounts) {
-        return List.of(new AccessResource(api, accounts), new SessionResource(api, accounts));
+        var check = new LoginCheck(api, accounts);
+        var externalSessions = new ExternalSessions(api, accounts);
+        var sessions = new SessionResource(api, accounts, check, externalSessions);
+        return List.of(
+                new AccessResource(api, accounts),
+                sessions,
+                new TotpResource(api, accounts, check),
+                new ProviderResource(api, accounts),
+                new OidcResource(api, externalSessions, sessions));
     }
 }

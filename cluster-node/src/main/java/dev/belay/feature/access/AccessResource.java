@@ -1,10 +1,13 @@
 package dev.belay.feature.access;
 
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.ExternalUsers;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
+import dev.belay.decision.access.SecondFactors;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
@@ -50,8 +53,9 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
             Role role,
             List<String> vms,
             Optional<Instant> invitedUntil,
-            List<LoginView> logins) {
-        private static UserView of(Accounts.User user, Instant now) {
+            List<LoginView> logins,
+            boolean totp) {
+        private static UserView of(Accounts.User user, SecondFactors factors, Instant now) {
             return new UserView(
                     user.name(),
                     user.permissions().role(),
@@ -60,7 +64,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                     user.sessions().stream()
                             .filter(login -> login.expiresAt().isAfter(now))
                             .map(login -> new LoginView(login.name(), login.expiresAt()))
-                            .toList());
+                            .toList(),
+                    user.passwordHash().isPresent() && factors.find(user.name()).isPresent());
         }
     }
 
@@ -121,6 +126,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         routes.on("addUser", this::addUser);
         routes.on("issueToken", this::issueToken);
         routes.onWithPathParameter("resetPassword", this::resetPassword);
+        routes.onWithPathParameter("changeRole", this::changeRole);
         routes.onWithPathParameter("removeUser", this::removeUser);
         routes.onWithPathParameter("removeToken", this::removeToken);
     }
@@ -129,7 +135,10 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         QueryParameters.parseAndValidate(request);
         var now = Instant.now();
         return api.respondWith(
-                store.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
+                store.accounts().users().stream()
+                        .filter(user -> !ExternalUsers.isGone(user, now))
+                        .map(user -> UserView.of(user, api.state(Singletons.SECOND_FACTORS), now))
+                        .toList());
     }
 
     private HttpResponse listTokens(HttpRequest request) {
@@ -171,6 +180,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                         "/api/v1/users",
                         new AccessInput.ResetPassword(
                                 name, Secrets.hashInvitation(invitationCode)));
+        forgetSecondFactor(request, name);
         var permissions = accounts.user(name).orElseThrow().permissions();
         return Responses.json(
                 200,
@@ -215,14 +225,50 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                         Instant.now().plus(command.lifetime())));
     }
 
+    private HttpResponse changeRole(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var permissions =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "role and vms",
+                        AccessResource::parsePermissions);
+        var warnings =
+                submitAndWarn(
+                        request,
+                        "change the role of " + FieldReader.toDisplayText(name),
+                        new AccessInput.ChangeRole(name, permissions));
+        return Responses.json(200, Map.of("changed", name, "warnings", warnings));
+    }
+
     private HttpResponse removeUser(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        submit(
-                Caller.of(request),
-                "remove user " + FieldReader.toDisplayText(name),
-                "/api/v1/users",
-                new AccessInput.RemoveUser(name));
-        return Responses.json(200, Map.of("removed", name));
+        var warnings =
+                submitAndWarn(
+                        request,
+                        "remove user " + FieldReader.toDisplayText(name),
+                        new AccessInput.RemoveUser(name));
+        forgetSecondFactor(request, name);
+        return Responses.json(200, Map.of("removed", name, "warnings", warnings));
+    }
+
+    private void forgetSecondFactor(HttpRequest request, String name) {
+        if (api.state(Singletons.SECOND_FACTORS).find(name).isPresent()) {
+            api.submit(
+                    request,
+                    "remove a second factor",
+                    Singletons.SECOND_FACTORS,
+                    new SecondFactors.DisableTotp(name));
+        }
+    }
+
+    /** Returns a warning if the command has left the cluster without a local admin. */
+    private List<String> submitAndWarn(
+            HttpRequest request, String description, AccessInput command) {
+        boolean hadAdmin = store.accounts().hasLocalAdmin();
+        var accounts = submit(Caller.of(request), description, "/api/v1/users", command);
+        return hadAdmin && !accounts.hasLocalAdmin()
+                ? List.of("That was the last local admin. Root on a node can add a new one.")
+                : List.of();
     }
 
     private HttpResponse removeToken(String name, HttpRequest request) {
@@ -245,7 +291,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         return fields.required("name", name, NAME_FORMAT);
     }
 
-    private static Permissions parsePermissions(FieldReader fields) {
+    static Permissions parsePermissions(FieldReader fields) {
         var role = fields.choice("role", EnumChoice.ROLE);
         fields.required("role", role.map(Role::label), EnumChoice.ROLE.describeOptions());
         var vms =

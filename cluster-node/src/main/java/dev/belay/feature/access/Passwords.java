@@ -5,8 +5,11 @@ import dev.belay.http.ApiLimits;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
+import dev.belay.http.RequestBody;
 import dev.belay.http.RequestRateLimiter;
+import dev.belay.model.FieldError;
 import java.security.SecureRandom;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -103,5 +106,17 @@ final class Passwords {
                 Code.TOO_MANY_REQUESTS,
                 "This node is handling too many logins. Nothing was changed.",
                 "Try again in a few seconds, or use another node.");
+    }
+
+    /** Throws if the new password in this field of a request is easy to guess. */
+    static void requireUncommon(String field, String password, String userName) {
+        if (runOnHashingThread(() -> CommonPasswords.contains(password, userName))) {
+            throw RequestBody.invalidFieldsError(
+                    Code.INVALID_BODY,
+                    List.of(
+                            new FieldError(
+                                    field,
+                                    "is too common or too easy to guess; use several unrelated words")));
+        }
     }
 }

@@ -1,10 +1,11 @@
 package dev.belay.feature.access;
 
 import dev.belay.admin.ClusterReader;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Accounts.User;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.LoginProvider;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SecretHash;
@@ -43,6 +44,7 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
  */
 public final class SessionResource implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
+    private static final int MAX_USER_NAME_LENGTH = 120;
     private static final int MOVABLE_MIN_CLUSTER_VERSION = 4;
 
     /** Long enough for a user to paste the whole line that {@code belay user add} prints. */
@@ -53,10 +55,21 @@ public final class SessionResource implements Resource {
     private final ReplyAwaiter replyAwaiter;
     private final SharedTokenAuth sharedTokenAuth;
     private final Authenticator authenticator;
-    private final LoginThrottle throttle = new LoginThrottle(System::nanoTime);
+    private final LoginCheck check;
+    private final ExternalSessions externalSessions;
+    private final DirectoryLogin directories;
+    private final ApiContext api;
     private final Endpoint endpoint;
 
-    SessionResource(ApiContext api, AccountStore accountStore) {
+    SessionResource(
+            ApiContext api,
+            AccountStore accountStore,
+            LoginCheck check,
+            ExternalSessions externalSessions) {
+        this.api = api;
+        this.check = check;
+        this.externalSessions = externalSessions;
+        this.directories = new DirectoryLogin(externalSessions);
         this.accountStore = accountStore;
         this.reader = api.reader();
         this.replyAwaiter = api.replyAwaiter();
@@ -81,9 +94,12 @@ public final class SessionResource implements Resource {
             List<String> vms,
             @WireName("end") Optional<Instant> expiresAt,
             @WireName("loginAt") Optional<String> loginUrl,
-            Optional<String> certificate) {}
+            Optional<String> certificate,
+            boolean totp,
+            boolean totpRequired) {}
 
     private SessionView view(Caller caller) {
+        var factors = api.state(Singletons.SECOND_FACTORS);
         return new SessionView(
                 true,
                 caller.name(),
@@ -92,7 +108,9 @@ public final class SessionResource implements Resource {
                 caller.expiresAt(),
                 endpoint.remoteUrl(),
                 endpoint.remoteAccess()
-                        .map(remoteAccess -> remoteAccess.certificate().fingerprint().toString()));
+                        .map(remoteAccess -> remoteAccess.certificate().fingerprint().toString()),
+                caller.isLocalUser() && factors.find(caller.name()).isPresent(),
+                factors.required());
     }
 
     /**
@@ -106,6 +124,7 @@ public final class SessionResource implements Resource {
             Optional<String> name,
             Optional<String> invitation,
             String password,
+            Optional<String> code,
             String clientName) {}
 
     @Override
@@ -212,14 +231,18 @@ public final class SessionResource implements Resource {
                                         sessionToken))
                         .orElseGet(() ->
                                 logIn(attempt, Authenticator.remoteHost(request), sessionToken));
+        return respondToLogin(accounts, sessionToken);
+    }
+
+    HttpResponse respondToLogin(Accounts accounts, String sessionToken) {
         var identity = accounts.authenticate(Secrets.hashSecret(sessionToken), Instant.now());
         return sessionResponse(Caller.of(identity.orElseThrow()), Optional.of(sessionToken));
     }
 
     private static LoginAttempt parseAttempt(FieldReader fields) {
-        var password = fields.text("password", Passwords.MAX_LENGTH);
+        var password = fields.secret("password", Passwords.MAX_LENGTH);
         var invitation = fields.text("invitation", MAX_INVITATION_LENGTH);
-        var name = fields.text("name", MAX_NAME_LENGTH);
+        var name = fields.text("name", MAX_USER_NAME_LENGTH);
         if (!fields.has("invitation")) {
             fields.required("name", name, "your user name");
         }
@@ -233,6 +256,7 @@ public final class SessionResource implements Resource {
                 name,
                 invitation,
                 fields.required("password", password, "a password"),
+                fields.secret("code", LoginCheck.MAX_CODE_LENGTH),
                 fields.text("from", MAX_NAME_LENGTH).orElse("browser"));
     }
 
@@ -246,21 +270,39 @@ public final class SessionResource implements Resource {
                     "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
+        Passwords.requireUncommon("password", attempt.password(), user.get().name());
         var passwordHash = Passwords.hash(attempt.password(), reader.clusterVersion());
-        return submit(
-                user.get().name(),
-                address,
-                new AccessInput.ChoosePassword(
-                        invitationHash,
-                        passwordHash,
-                        attempt.clientName(),
-                        Secrets.hashSecret(sessionToken)));
+        var accounts =
+                submit(
+                        user.get().name(),
+                        address,
+                        new AccessInput.ChoosePassword(
+                                invitationHash,
+                                passwordHash,
+                                attempt.clientName(),
+                                Secrets.hashSecret(sessionToken)));
+        // Only now is it certain that the invitation was still valid.
+        check.forgetSecondFactor(user.get().name(), address);
+        return accounts;
     }
 
     private Accounts logIn(LoginAttempt attempt, String address, String sessionToken) {
         var name = attempt.name().orElseThrow();
-        var storedHash = requireCorrectPassword(name, address, attempt.password());
-        return submit(name, address, loginCommand(name, storedHash, attempt, sessionToken));
+        if (LoginProvider.isExternal(name)) {
+            return externalSessions.open(
+                    directories.authenticate(name, address, attempt.password()),
+                    address,
+                    attempt.clientName(),
+                    sessionToken);
+        }
+        var storedHash = check.requireCorrectPassword(name, address, attempt.password());
+        boolean usedCode = check.requireCorrectCode(name, address, attempt.code());
+        var accounts = submit(name, address, loginCommand(name, storedHash, attempt, sessionToken));
+        if (!usedCode) {
+            // A second factor that was set up meanwhile may have missed this session.
+            check.requireCorrectCode(name, address, Optional.empty());
+        }
+        return accounts;
     }
 
     private record PasswordChange(String password, String newPassword) {}
@@ -278,11 +320,11 @@ public final class SessionResource implements Resource {
                             return new PasswordChange(
                                     fields.required(
                                             "password",
-                                            fields.text("password", Passwords.MAX_LENGTH),
+                                            fields.secret("password", Passwords.MAX_LENGTH),
                                             "your current password"),
                                     fields.required(
                                             "newPassword",
-                                            fields.text("newPassword", Passwords.MAX_LENGTH),
+                                            fields.secret("newPassword", Passwords.MAX_LENGTH),
                                             expectedFormat));
                         });
         if (change.newPassword().length() < Passwords.MIN_LENGTH) {
@@ -295,57 +337,21 @@ public final class SessionResource implements Resource {
                                             .formatted(Passwords.MIN_LENGTH))));
         }
         var caller = Caller.of(request);
-        if (accountStore.accounts().user(caller.name()).isEmpty()) {
+        if (!caller.isLocalUser()) {
             throw ProblemException.conflict(
-                    "You are not logged in as a user, so you have no password. Nothing was changed.",
+                    "You are not logged in with a local account, so Belay has no password of yours. Nothing was changed.",
                     "Log in first. An admin can reset a password: belay user reset <name>");
         }
         var address = Authenticator.remoteHost(request);
-        var sessionHash =
-                Secrets.hashSecret(
-                        SharedTokenAuth.bearerToken(Authenticator.authorizationHeader(request))
-                                .or(() -> sessionCookie(request))
-                                .orElse(""));
-        var oldHash = requireCorrectPassword(caller.name(), address, change.password());
+        var sessionHash = sessionHash(request);
+        var oldHash = check.requireCorrectPassword(caller.name(), address, change.password());
+        Passwords.requireUncommon("newPassword", change.newPassword(), caller.name());
         var newHash = Passwords.hash(change.newPassword(), reader.clusterVersion());
         submit(
                 caller.name(),
                 address,
                 new AccessInput.ChangePassword(caller.name(), oldHash, newHash, sessionHash));
         return Responses.json(200, view(caller));
-    }
-
-    /** Returns the stored hash if the password is correct, and fails otherwise. */
-    private SecretHash requireCorrectPassword(String name, String address, String password) {
-        throttle.beginAttempt(name, address)
-                .ifPresent(delay -> {
-                    throw new ProblemException(
-                            Code.TOO_MANY_REQUESTS,
-                            "Too many failed logins from this address. Nothing was changed.",
-                            "Try again in %d s.".formatted(delay.toSeconds() + 1));
-                });
-        var user = accountStore.accounts().user(name);
-        var storedHash = user.flatMap(User::passwordHash);
-        if (!isPasswordCorrect(name, address, password, storedHash)) {
-            throttle.onFailure(name, user.isPresent(), address);
-            throw new ProblemException(
-                    Code.UNAUTHORIZED,
-                    "Incorrect user name or password. Nothing was changed.",
-                    "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
-        }
-        throttle.onSuccess(name, address);
-        return storedHash.orElseThrow();
-    }
-
-    /** If the password check throws an exception, the attempt does not count toward throttling. */
-    private boolean isPasswordCorrect(
-            String name, String address, String password, Optional<SecretHash> storedHash) {
-        try {
-            return Passwords.verify(password, storedHash);
-        } catch (ProblemException e) {
-            throttle.cancelAttempt(name, address);
-            throw e;
-        }
     }
 
     private static AccessInput loginCommand(
@@ -427,15 +433,23 @@ public final class SessionResource implements Resource {
     }
 
     static Optional<String> sessionCookie(HttpRequest request) {
+        return cookie(request, SharedTokenAuth.SESSION_COOKIE);
+    }
+
+    static Optional<String> cookie(HttpRequest request, String name) {
         return request.getHeader("Cookie")
                 .flatMap(header ->
                         Stream.of(header.value().split(";"))
                                 .map(String::strip)
-                                .filter(cookie ->
-                                        cookie.startsWith(SharedTokenAuth.SESSION_COOKIE + "="))
-                                .map(cookie ->
-                                        cookie.substring(
-                                                SharedTokenAuth.SESSION_COOKIE.length() + 1))
+                                .filter(cookie -> cookie.startsWith(name + "="))
+                                .map(cookie -> cookie.substring(name.length() + 1))
                                 .findFirst());
+    }
+
+    static SecretHash sessionHash(HttpRequest request) {
+        return Secrets.hashSecret(
+                SharedTokenAuth.bearerToken(Authenticator.authorizationHeader(request))
+                        .or(() -> sessionCookie(request))
+                        .orElse(""));
     }
 }

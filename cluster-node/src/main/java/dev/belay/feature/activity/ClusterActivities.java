@@ -7,6 +7,10 @@ import static dev.belay.feature.activity.Activity.Subject.VM;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.access.AccessEvent;
+import dev.belay.decision.access.LoginProvider;
+import dev.belay.decision.access.LoginProviders;
+import dev.belay.decision.access.SecondFactors;
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.capacity.CapacityPolicy;
@@ -28,6 +32,7 @@ import dev.belay.spec.FieldChange;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /** Describes tasks, and the changes to servers, accounts and cluster-wide settings. */
 final class ClusterActivities {
@@ -62,6 +67,25 @@ final class ClusterActivities {
                     describe(serverEvent, name).map(text -> commit.toActivity(SERVER, name, text));
             case AccessEvent accessEvent ->
                     describe(accessEvent, commit).map(text -> commit.toActivity(ACCOUNT, "", text));
+            case SecondFactors.Event factorEvent ->
+                    describe(factorEvent).map(text -> commit.toActivity(ACCOUNT, "", text));
+            case LoginProviders.ProviderSet(_, var provider) ->
+                    Optional.of(
+                            commit.toActivity(
+                                    ACCOUNT,
+                                    "",
+                                    "Set login provider %s: %s"
+                                            .formatted(
+                                                    provider.name(),
+                                                    provider.groups().stream()
+                                                            .map(entry ->
+                                                                    entry.permissions().describe()
+                                                                            + " for "
+                                                                            + entry.group())
+                                                            .collect(Collectors.joining("; ")))));
+            case LoginProviders.ProviderRemoved(_, var provider) ->
+                    Optional.of(
+                            commit.toActivity(ACCOUNT, "", "Remove login provider " + provider));
             case BackupPlanEvent.BackupPlanChanged(_, var vm, var schedule) ->
                     Optional.of(
                             commit.toActivity(
@@ -143,7 +167,12 @@ final class ClusterActivities {
                     case AccessEvent.UserAdded added ->
                             "Add user %s with the role %s"
                                     .formatted(added.name(), added.permissions().describe());
+                    case AccessEvent.RoleChanged changed ->
+                            "Give %s the role %s"
+                                    .formatted(changed.name(), changed.permissions().describe());
                     case AccessEvent.PasswordSet set -> "Set the password of " + set.name();
+                    case AccessEvent.UserRemoved(_, var name) when LoginProvider.isExternal(name) ->
+                            "Log out " + name;
                     case AccessEvent.UserRemoved removed -> "Remove user " + removed.name();
                     case AccessEvent.TokenIssued issued ->
                             "Create token %s with the role %s"
@@ -151,7 +180,27 @@ final class ClusterActivities {
                                             issued.credential().name(),
                                             issued.permissions().describe());
                     case AccessEvent.TokenRemoved removed -> "Revoke token " + removed.name();
-                    case AccessEvent.LoggedIn _, AccessEvent.LoggedOut _ -> "";
+                    case AccessEvent.ExternalUserVerified _,
+                            AccessEvent.LoggedIn _,
+                            AccessEvent.LoggedOut _ ->
+                            "";
+                });
+    }
+
+    private static Optional<String> describe(SecondFactors.Event event) {
+        return nonEmpty(
+                switch (event) {
+                    case SecondFactors.TotpEnabled(_, var factor) ->
+                            "Turn two-factor login on for " + factor.user();
+                    case SecondFactors.TotpDisabled(_, var user) ->
+                            "Turn two-factor login off for " + user;
+                    case SecondFactors.RecoveryCodeUsed(_, var user, _) ->
+                            "Use a recovery code of " + user;
+                    case SecondFactors.TotpRequirementSet(_, var isRequired) ->
+                            isRequired
+                                    ? "Require two-factor login"
+                                    : "Stop requiring two-factor login";
+                    case SecondFactors.CodeUsed _ -> "";
                 });
     }
 
@@ -198,6 +247,10 @@ final class ClusterActivities {
                                     .formatted(
                                             Math.ceilDiv(period.duration().toSeconds(), 60),
                                             period.reason());
+                    case AlertReceivers.ReceiverSet(_, var receiver) ->
+                            "Set alert channel " + receiver.name();
+                    case AlertReceivers.ReceiverRemoved(_, var name) ->
+                            "Remove alert channel " + name;
                     case ClusterEvent.FailoverArmed _ -> "Arm failover";
                     case MembershipEvent.ClusterFounded founded ->
                             "Create the cluster on " + founded.founder().name();

@@ -3,10 +3,12 @@ package dev.belay.feature.alert;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.NodeReports;
 import dev.belay.config.HostAddress;
+import dev.belay.config.MailAccount;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.status.SpeedMonitor;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
@@ -18,6 +20,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -33,18 +36,19 @@ public final class AlertFeature {
             NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
         var settings = node.settings();
         var self = settings.self();
+        Function<MailAccount, AlertMailer> mailers =
+                account ->
+                        new AlertMailer(
+                                account,
+                                HostAddress.toSmtpGreetingName(self.address()),
+                                () -> clusterIdentity(settings));
         var transports =
                 new AlertTransports(
                         settings.stringValue("alerts.command"),
                         new Webhook(
                                 settings.stringValue("alerts.webhook"),
                                 settings.stringValue("alerts.webhook-format")),
-                        settings.mail()
-                                .map(account ->
-                                        new AlertMailer(
-                                                account,
-                                                HostAddress.toSmtpGreetingName(self.address()),
-                                                () -> clusterIdentity(settings))));
+                        settings.mail().map(mailers));
         var alerts =
                 new AlertService(
                         node.reader(),
@@ -52,6 +56,7 @@ public final class AlertFeature {
                         node.journal()::isLeader,
                         Clock.systemUTC(),
                         transports,
+                        mailers,
                         settings.stringValue("alerts.heartbeat-url"),
                         settings.dataDir());
         // Read the certificate only once. Even if the file changes, the node serves the same
@@ -98,7 +103,7 @@ public final class AlertFeature {
         node.livenessPort().setReportSupplier(localReport);
         node.statusSources().setReportLookup(reports::reportOf);
         return new Feature(
-                _ -> resources(alerts::sendTestAlert),
+                api -> resources(api, alerts::sendTestAlert),
                 Stream.concat(
                                 alerts.tasks().stream(),
                                 Stream.of(
@@ -113,14 +118,18 @@ public final class AlertFeature {
      * @param sendTestAlert sends a test alert through all channels, and blocks until each has a
      *     result
      */
-    public static List<Resource> resources(Supplier<List<DeliveryResult>> sendTestAlert) {
-        return List.of(routes ->
-                routes.on(
-                        "testAlerts",
-                        request -> {
-                            QueryParameters.parseAndValidate(request);
-                            return Responses.json(200, HandlerGroup.callBlocking(sendTestAlert));
-                        }));
+    public static List<Resource> resources(
+            ApiContext api, Supplier<List<DeliveryResult>> sendTestAlert) {
+        return List.of(
+                new AlertChannelResource(api),
+                routes ->
+                        routes.on(
+                                "testAlerts",
+                                request -> {
+                                    QueryParameters.parseAndValidate(request);
+                                    return Responses.json(
+                                            200, HandlerGroup.callBlocking(sendTestAlert));
+                                }));
     }
 
     /** Returns a string that distinguishes this cluster from others. */

@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.joining;
 
 import dev.belay.config.MailAccount;
 import dev.belay.config.MailAccount.Tls;
+import dev.belay.decision.access.Secret;
 import dev.belay.decision.alert.Alert;
 import dev.belay.os.Threads;
 import dev.belay.tls.ClientTls;
@@ -25,6 +26,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Date;
 import java.util.List;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -55,6 +57,7 @@ final class AlertMailer {
     private final Supplier<String> clusterIdentity;
     private final Supplier<SSLContext> sslContext;
     private final Duration timeout;
+    private final Optional<Secret> storedPassword;
 
     /**
      * Creates a mailer with the default trust store and timeout.
@@ -73,6 +76,17 @@ final class AlertMailer {
             Supplier<String> clusterIdentity,
             Supplier<SSLContext> sslContext,
             Duration timeout) {
+        this(account, heloName, clusterIdentity, sslContext, timeout, Optional.empty());
+    }
+
+    private AlertMailer(
+            MailAccount account,
+            String heloName,
+            Supplier<String> clusterIdentity,
+            Supplier<SSLContext> sslContext,
+            Duration timeout,
+            Optional<Secret> storedPassword) {
+        this.storedPassword = storedPassword;
         this.account = account;
         this.heloName = heloName;
         this.clusterIdentity = clusterIdentity;
@@ -190,6 +204,9 @@ final class AlertMailer {
 
     /** Reads the password file on every use, so that changing the password needs no restart. */
     private String readPassword() throws IOException {
+        if (storedPassword.isPresent()) {
+            return storedPassword.get().value();
+        }
         try {
             var file = account.passwordFile();
             if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
@@ -295,5 +312,11 @@ final class AlertMailer {
         protected void updateMessageID() throws MessagingException {
             setHeader("Message-ID", id);
         }
+    }
+
+    /** Returns a mailer that uses this password instead of the account's file. */
+    AlertMailer withPassword(Secret password) {
+        return new AlertMailer(
+                account, heloName, clusterIdentity, sslContext, timeout, Optional.of(password));
     }
 }

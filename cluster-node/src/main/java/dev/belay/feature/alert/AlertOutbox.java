@@ -175,4 +175,9 @@ final class AlertOutbox implements AlertChannel {
                                 destination.name(), "delivery failed before this node restarted"));
         retryAtNanos = nanoClock.getAsLong();
     }
+
+    /** Returns the undelivered alerts, for a channel that replaces this one. */
+    synchronized List<Alert> queuedAlerts() {
+        return pendingByConcernId.values().stream().flatMap(List::stream).toList();
+    }
 }

@@ -6,7 +6,9 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.NodeReport;
+import dev.belay.config.MailAccount;
 import dev.belay.decision.alert.Alert;
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.alert.AlertSenderElection;
 import dev.belay.decision.alert.AlertTracker;
 import dev.belay.decision.alert.ResolutionChecker;
@@ -24,12 +26,17 @@ import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,9 +62,18 @@ final class AlertService {
     private final DeliveredAlerts deliveredAlerts;
 
     /** The channels that queue alerts, as opposed to those that only send heartbeats. */
-    private final List<AlertOutbox> outboxes;
+    private final List<AlertOutbox> outboxes = new CopyOnWriteArrayList<>();
 
-    private final List<AlertChannel> channels = new ArrayList<>();
+    private final List<AlertChannel> channels = new CopyOnWriteArrayList<>();
+    private final Function<MailAccount, AlertMailer> mailers;
+
+    /**
+     * The channels that are stored in the cluster, with the tasks that send their alerts. Guarded
+     * by this.
+     */
+    private final Map<AlertReceivers.Receiver, Map<AlertChannel, PeriodicTask>> storedChannels =
+            new HashMap<>();
+
     private final List<PeriodicTask> tasks = new ArrayList<>();
     private final TimeMark startedAt = TimeMark.now();
     private boolean isCatchUpWaitOver; // Accessed only by the evaluation thread.
@@ -74,6 +90,7 @@ final class AlertService {
             BooleanSupplier isLeader,
             Clock clock,
             AlertTransports transports,
+            Function<MailAccount, AlertMailer> mailers,
             String heartbeatUrl,
             Path dataDir) {
         this.reader = reader;
@@ -82,8 +99,33 @@ final class AlertService {
         this.clock = clock;
         deliveredAlerts = new DeliveredAlerts(dataDir);
         tracker = AlertTracker.restore(deliveredAlerts.read());
-        outboxes =
+        this.mailers = mailers;
+        addChannels(transports, "");
+        if (!heartbeatUrl.isEmpty()) {
+            channels.add(
+                    new HeartbeatChannel(
+                            "heartbeat",
+                            () -> WebhookClient.Payload.httpGet(heartbeatUrl),
+                            this::isLeaderWithQuorum,
+                            HEARTBEAT_INTERVAL));
+        }
+        channels.forEach(channel -> tasks.add(senderTask(channel)));
+        tasks.add(new PeriodicTask("alerts", "evaluate alerts", this::evaluate));
+    }
+
+    private static PeriodicTask senderTask(AlertChannel channel) {
+        return new PeriodicTask("alert-channel", "send alerts", channel::sendDueMessages);
+    }
+
+    private boolean isLeaderWithQuorum() {
+        return isLeader.getAsBoolean() && reader.isCaughtUp();
+    }
+
+    /** Returns the new channels. The suffix becomes part of their names. */
+    private List<AlertChannel> addChannels(AlertTransports transports, String suffix) {
+        var newOutboxes =
                 transports.destinations().stream()
+                        .map(destination -> destination.withSuffix(suffix))
                         .map(destination ->
                                 new AlertOutbox(
                                         destination,
@@ -94,15 +136,15 @@ final class AlertService {
                                                                         destination.name(), self)),
                                         System::nanoTime))
                         .toList();
-        outboxes.stream()
+        newOutboxes.stream()
                 .filter(outbox -> tracker.trackedIds().contains(outbox.failureConcernId(self)))
                 .forEach(AlertOutbox::markFailing);
-        channels.addAll(outboxes);
-        BooleanSupplier isLeaderWithQuorum = () -> isLeader.getAsBoolean() && reader.isCaughtUp();
+        outboxes.addAll(newOutboxes);
+        var added = new ArrayList<AlertChannel>(newOutboxes);
         if (transports.webhook().expectsPeriodicStatus()) {
-            channels.add(
+            added.add(
                     new HeartbeatChannel(
-                            "webhook",
+                            "webhook" + suffix,
                             () ->
                                     transports
                                             .webhook()
@@ -114,24 +156,58 @@ final class AlertService {
                                                                                     .downVms()
                                                                                     .isEmpty())
                                                             .toList()),
-                            isLeaderWithQuorum,
+                            this::isLeaderWithQuorum,
                             HEARTBEAT_INTERVAL));
         }
-        if (!heartbeatUrl.isEmpty()) {
-            channels.add(
-                    new HeartbeatChannel(
-                            "heartbeat",
-                            () -> WebhookClient.Payload.httpGet(heartbeatUrl),
-                            isLeaderWithQuorum,
-                            HEARTBEAT_INTERVAL));
+        channels.addAll(added);
+        return added;
+    }
+
+    /** Starts and stops channels to match those that are stored in the cluster. */
+    private synchronized void updateStoredChannels() {
+        var receivers = reader.state(Singletons.ALERT_RECEIVERS).all();
+        var undeliveredByName = new HashMap<String, Set<Alert>>();
+        Map.copyOf(storedChannels)
+                .forEach((receiver, senders) -> {
+                    if (!receivers.contains(receiver)) {
+                        storedChannels.remove(receiver);
+                        undeliveredByName.put(receiver.name(), stopChannels(senders));
+                    }
+                });
+        for (var receiver : receivers) {
+            if (!storedChannels.containsKey(receiver)) {
+                var undelivered = undeliveredByName.getOrDefault(receiver.name(), Set.of());
+                storedChannels.put(receiver, startChannels(receiver, undelivered));
+            }
         }
-        channels.forEach(channel ->
-                tasks.add(
-                        new PeriodicTask(
-                                "alert-channel", "send alerts", channel::sendDueMessages)));
-        if (!channels.isEmpty()) {
-            tasks.add(new PeriodicTask("alerts", "evaluate alerts", this::evaluate));
+    }
+
+    /** Returns the alerts that the channels have not delivered. */
+    private Set<Alert> stopChannels(Map<AlertChannel, PeriodicTask> senders) {
+        var undelivered = new LinkedHashSet<Alert>();
+        senders.forEach((channel, task) -> {
+            task.close();
+            channels.remove(channel);
+            if (channel instanceof AlertOutbox outbox) {
+                undelivered.addAll(outbox.queuedAlerts());
+                outboxes.remove(outbox);
+            }
+        });
+        return undelivered;
+    }
+
+    private Map<AlertChannel, PeriodicTask> startChannels(
+            AlertReceivers.Receiver receiver, Set<Alert> undelivered) {
+        var senders = new HashMap<AlertChannel, PeriodicTask>();
+        var transports = AlertTransports.of(receiver, mailers);
+        for (var channel : addChannels(transports, ":" + receiver.name())) {
+            if (channel instanceof AlertOutbox outbox) {
+                undelivered.forEach(outbox::add);
+            }
+            senders.put(channel, senderTask(channel));
         }
+        senders.values().forEach(PeriodicTask::start);
+        return senders;
     }
 
     List<PeriodicTask> tasks() {
@@ -143,6 +219,15 @@ final class AlertService {
             // Until this node has read the cluster log, concerns would wrongly appear new or
             // resolved.
             isCatchUpWaitOver = reader.isCaughtUp() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
+            return;
+        }
+        updateStoredChannels();
+        if (channels.isEmpty()) {
+            // A channel that is added much later must not hear about old problems.
+            if (!tracker.trackedIds().isEmpty()) {
+                tracker = AlertTracker.restore(List.of());
+                deliveredAlerts.writeAsync(List.of());
+            }
             return;
         }
         var cluster = ClusterObserver.observe(reader);
@@ -227,7 +312,7 @@ final class AlertService {
                 Kind.ALERTS,
                 "Alert delivery by %s is failing on %s".formatted(failure.channel(), self),
                 "Belay keeps retrying. Last error: " + AlertText.toSingleLine(failure.error()),
-                "Fix the receiver or the belay.alerts settings in belay.conf. Then run on %s: belay alert test"
+                "Fix the receiver or the channel's settings. Then run on %s: belay alert test"
                         .formatted(self));
     }
 
@@ -244,6 +329,7 @@ final class AlertService {
 
     /** Sends a test alert through all channels in parallel, and waits for the results. */
     List<DeliveryResult> sendTestAlert() {
+        updateStoredChannels();
         var alert =
                 newTestAlert("This test was requested on %s. No action is needed.".formatted(self));
         var attempts =

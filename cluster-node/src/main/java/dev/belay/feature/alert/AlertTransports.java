@@ -2,7 +2,10 @@ package dev.belay.feature.alert;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.belay.config.AlertSettings;
+import dev.belay.config.MailAccount;
 import dev.belay.decision.alert.Alert;
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.time.Duration;
@@ -11,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /**
  * The configured ways of delivering alerts from this node. If one destination hangs, alerts to the
@@ -44,6 +48,15 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
 
         DeliveryResult send(Alert alert) {
             return trySend(name, sender, alert);
+        }
+
+        /** Tells apart the destinations of several channels of one kind. */
+        Destination withSuffix(String suffix) {
+            var newName = name + suffix;
+            return new Destination(
+                    newName,
+                    alert -> send(alert).withChannel(newName),
+                    alert -> sendTest(alert).withChannel(newName));
         }
 
         DeliveryResult sendTest(Alert alert) {
@@ -80,6 +93,21 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
                                                 alert -> mailSender.send(alert, recipient),
                                                 alert -> mailSender.sendTest(alert, recipient)))));
         return destinations;
+    }
+
+    static AlertTransports of(
+            AlertReceivers.Receiver receiver, Function<MailAccount, AlertMailer> mailers) {
+        return switch (receiver) {
+            case AlertReceivers.WebhookReceiver(_, var url, var format) ->
+                    new AlertTransports("", new Webhook(url.value(), format), Optional.empty());
+            case AlertReceivers.MailReceiver mail ->
+                    new AlertTransports(
+                            "",
+                            Webhook.NONE,
+                            Optional.of(
+                                    mailers.apply(AlertSettings.toAccount(mail))
+                                            .withPassword(mail.password())));
+        };
     }
 
     private static DeliveryResult toResult(String destinationName, String error) {

@@ -20,4 +20,8 @@ public record DeliveryResult(
     static DeliveryResult failed(String channel, String error) {
         return new DeliveryResult(channel, error, "");
     }
+
+    DeliveryResult withChannel(String newChannel) {
+        return new DeliveryResult(newChannel, error, response);
+    }
 }

@@ -2,7 +2,9 @@ package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.JournalFeed.Entry;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.Role;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
@@ -124,7 +126,14 @@ final class EventResource extends AllDirectives implements Resource {
                                 nameFilter.and(entry ->
                                         entry.event() instanceof AuditRecord audit
                                                 && audit.principal().equals(principal)))
-                        .orElse(nameFilter);
+                        .orElse(nameFilter)
+                        .and(entry ->
+                                caller.permissions().role() == Role.ADMIN
+                                        || Singletons.CONFIDENTIAL.stream()
+                                                .noneMatch(singleton ->
+                                                        singleton
+                                                                .persistenceId()
+                                                                .equals(entry.persistenceId())));
         return caller.permissions().isForAllVms()
                 ? queryFilter
                 : queryFilter.and(entry ->

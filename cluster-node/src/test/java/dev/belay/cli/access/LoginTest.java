@@ -239,7 +239,7 @@ class LoginTest {
 
     @Test
     void eventsContainNoSecrets() {
-        var invitation = invite("ada", "--role", "viewer");
+        var invitation = invite("ada", "--role", "admin");
         runCli("correct horse\n", "login", node.uri().getAuthority(), invitation);
 
         assertThat(runCli("", "events", "--json", "--api", node.uri().toString())).isZero();

@@ -132,7 +132,7 @@ class RolesTest {
                         path.getKey().replace("{name}", "web").replace("{backup}", "one")
                                 + "?invalid=1";
                 var minimumRole = operation.getValue().path("x-role").asText();
-                for (var tokenName : List.of("", "viewer", "operator", "admin")) {
+                for (var tokenName : List.of("", "metrics", "viewer", "operator", "admin")) {
                     boolean isAllowed =
                             minimumRole.equals("anybody")
                                     || (!tokenName.isEmpty()
@@ -389,7 +389,7 @@ class RolesTest {
                 })
                 .anyMatch(audit -> audit.requestType().equals("Create"));
         var eventsRequest = HttpRequest.GET("/api/v1/events?by=root");
-        assertThat(bodyText(send(eventsRequest, "viewer", REMOTE_ADDRESS)))
+        assertThat(bodyText(send(eventsRequest, "admin", REMOTE_ADDRESS)))
                 .contains("\"what\":\"IssueToken\"")
                 .doesNotContain("TokenIssued");
     }

@@ -268,6 +268,7 @@ class AlertMailTest {
                             () -> true,
                             fastClock.withZone(ZoneOffset.UTC),
                             transports,
+                            AlertMailTest::mailer,
                             "",
                             directory.resolve("no-data"));
             service.tasks().forEach(PeriodicTask::start);

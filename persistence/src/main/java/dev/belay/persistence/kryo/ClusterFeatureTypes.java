@@ -2,6 +2,7 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.decision.backup.ScheduledJob;
@@ -19,7 +20,8 @@ import dev.belay.server.ServerQueryHandler;
 import dev.belay.vm.VmEntity;
 
 /**
- * Registers the Kryo types of cluster-wide features, with the class IDs 940 to 994 and from 1000.
+ * Registers the Kryo types of cluster-wide features, with the class IDs 940 to 994 and 1000 to
+ * 1009, and from 1050.
  */
 final class ClusterFeatureTypes {
     private ClusterFeatureTypes() {}
@@ -29,6 +31,8 @@ final class ClusterFeatureTypes {
         registerShutdown(registry);
         registerBackupJobs(registry);
         registerTasks(registry);
+        registerAlertReceivers(registry);
+        LoginTypes.register(registry);
         registry.persisted(970, "cluster.state.CapacityPolicy/1", CapacityPolicy.class, since(4));
         registry.persisted(
                 971,
@@ -129,5 +133,17 @@ final class ClusterFeatureTypes {
         registry.nested(1004, ClusterTasks.CancelTask.class, since(4));
         registry.nested(1005, TaskRecord.class, since(4));
         registry.nested(1006, TaskState.class, since(4));
+    }
+
+    private static void registerAlertReceivers(KryoTypes.Registry registry) {
+        registry.persisted(1050, "cluster.state.AlertReceivers/1", AlertReceivers.class, since(4));
+        registry.nested(1051, AlertReceivers.WebhookReceiver.class, since(4));
+        registry.nested(1052, AlertReceivers.MailReceiver.class, since(4));
+        registry.nested(1053, AlertReceivers.SetReceiver.class, since(4));
+        registry.nested(1054, AlertReceivers.RemoveReceiver.class, since(4));
+        registry.persisted(
+                1055, "cluster.ReceiverSet/1", AlertReceivers.ReceiverSet.class, since(4));
+        registry.persisted(
+                1056, "cluster.ReceiverRemoved/1", AlertReceivers.ReceiverRemoved.class, since(4));
     }
 }

@@ -264,6 +264,7 @@ public final class DecisionTypes implements KryoTypes {
 
     private static void registerAccessTypes(Registry registry) {
         registry.nested(360, Role.class, since(2));
+        registry.since(4, Role.METRICS);
         registry.nested(361, Permissions.class, since(2));
         registry.nested(362, SecretHash.class, since(2));
         registry.nested(363, Accounts.Credential.class, since(2));

@@ -15,12 +15,19 @@ import dev.belay.decision.SyncStage;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.access.Directory;
+import dev.belay.decision.access.LoginProvider;
+import dev.belay.decision.access.LoginProviders;
+import dev.belay.decision.access.OidcProvider;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
+import dev.belay.decision.access.SecondFactors;
+import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
+import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlan;
@@ -945,6 +952,69 @@ class StoredTypesTest {
                 "cluster.TaskCancelRequested/1",
                 new ClusterTasks.TaskCancelRequested(TIMESTAMP, 7));
         samples.put("vm.PendingChangeHeld/1", new VmEvent.PendingChangeHeld(TIMESTAMP));
+        var code = new SecretHash("0a1b");
+        var factor = new SecondFactors.Factor("ada", new Secret("GEZDGNBV"), 59, List.of(code));
+        samples.put(
+                "access.RoleChanged/1",
+                new AccessEvent.RoleChanged(TIMESTAMP, "ada", Permissions.ALL));
+        samples.put("access.state.SecondFactors/1", new SecondFactors(true, List.of(factor)));
+        samples.put("access.TotpEnabled/1", new SecondFactors.TotpEnabled(TIMESTAMP, factor));
+        samples.put("access.TotpDisabled/1", new SecondFactors.TotpDisabled(TIMESTAMP, "ada"));
+        samples.put("access.CodeUsed/1", new SecondFactors.CodeUsed(TIMESTAMP, "ada", 60));
+        samples.put(
+                "access.RecoveryCodeUsed/1",
+                new SecondFactors.RecoveryCodeUsed(TIMESTAMP, "ada", code));
+        samples.put(
+                "access.TotpRequirementSet/1",
+                new SecondFactors.TotpRequirementSet(TIMESTAMP, true));
+        var directory =
+                new Directory(
+                        "example.test",
+                        List.of("ldaps://dc1"),
+                        Optional.of("PEM"),
+                        "dc=example",
+                        "cn=belay",
+                        new Secret("s"),
+                        "uid",
+                        List.of(new LoginProvider.GroupRole("cn=admins", Permissions.ALL)));
+        samples.put(
+                "access.state.LoginProviders/1",
+                new LoginProviders(
+                        List.of(
+                                directory,
+                                new OidcProvider(
+                                        "sso",
+                                        "https://sso",
+                                        Optional.empty(),
+                                        "belay",
+                                        Optional.of(new Secret("s")),
+                                        List.of("groups"),
+                                        "groups",
+                                        directory.groups()))));
+        samples.put("access.ProviderSet/1", new LoginProviders.ProviderSet(TIMESTAMP, directory));
+        samples.put(
+                "access.ProviderRemoved/1",
+                new LoginProviders.ProviderRemoved(TIMESTAMP, "example.test"));
+        samples.put(
+                "access.ExternalUserVerified/1",
+                new AccessEvent.ExternalUserVerified(
+                        TIMESTAMP, "ada@example.test", Permissions.ALL));
+        var webhook =
+                new AlertReceivers.WebhookReceiver("chat", new Secret("https://chat/1"), "auto");
+        var mail =
+                new AlertReceivers.MailReceiver(
+                        "ops",
+                        "ops@example.org",
+                        "mail",
+                        587,
+                        "starttls",
+                        "belay",
+                        new Secret("s"),
+                        "");
+        samples.put("cluster.state.AlertReceivers/1", new AlertReceivers(List.of(webhook, mail)));
+        samples.put("cluster.ReceiverSet/1", new AlertReceivers.ReceiverSet(TIMESTAMP, webhook));
+        samples.put(
+                "cluster.ReceiverRemoved/1", new AlertReceivers.ReceiverRemoved(TIMESTAMP, "chat"));
         var plainSpec = VmSpec.of(new VmName("shop"), 256);
         samples.put(
                 "vm.ChangeDeferred/1",

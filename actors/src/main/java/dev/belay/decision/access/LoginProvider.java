@@ -1,0 +1,52 @@
+package dev.belay.decision.access;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/** A service that proves a user's name and groups. Belay calls that user {@code USER@name}. */
+public sealed interface LoginProvider permits Directory, OidcProvider {
+    /** No local name can contain this, so a provider's user never takes one over. */
+    String SEPARATOR = "@";
+
+    String name();
+
+    /** In PEM; empty to trust the system's certificate authorities. */
+    Optional<String> caCertificate();
+
+    List<GroupRole> groups();
+
+    /** What the members of a group may do. */
+    record GroupRole(String group, Permissions permissions) {}
+
+    static boolean isExternal(String userName) {
+        return userName.contains(SEPARATOR);
+    }
+
+    /** Returns the highest role of a user's groups, for all VMs that these groups give it for. */
+    default Optional<Permissions> permissionsOf(Predicate<String> isMemberOf) {
+        var granted =
+                groups().stream()
+                        .filter(entry -> isMemberOf.test(entry.group()))
+                        .map(GroupRole::permissions)
+                        .toList();
+        return granted.stream()
+                .map(Permissions::role)
+                .max(Comparator.naturalOrder())
+                .map(role -> {
+                    var highest =
+                            granted.stream()
+                                    .filter(permissions -> permissions.role() == role)
+                                    .toList();
+                    return new Permissions(
+                            role,
+                            highest.stream().anyMatch(Permissions::isForAllVms)
+                                    ? List.of()
+                                    : highest.stream()
+                                            .flatMap(permissions -> permissions.vms().stream())
+                                            .distinct()
+                                            .toList());
+                });
+    }
+}

@@ -1,0 +1,71 @@
+package dev.belay.decision.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class ExternalUsersTest {
+    private static final Instant NOW = Instant.parse("2027-01-01T08:00:00Z");
+    private static final Permissions VIEWER = new Permissions(Role.VIEWER, List.of());
+
+    private static Accounts logIn(Accounts accounts, String name, Instant at) {
+        var input = new AccessInput.LogInExternal(name, VIEWER, "browser", new SecretHash(name));
+        var result = accounts;
+        if (AccessStateMachine.decide(accounts, at, input)
+                instanceof Decision.Accepted<AccessEvent, Void>(var events, _)) {
+            for (var event : events) {
+                result = AccessStateMachine.apply(result, event);
+            }
+        }
+        return result;
+    }
+
+    @Test
+    void sessionEndsAfterEightHoursAndItsUserIsForgotten() {
+        var accounts = logIn(Accounts.EMPTY, "dora@corp", NOW);
+        var later = NOW.plus(Duration.ofHours(8));
+
+        assertThat(accounts.authenticate(new SecretHash("dora@corp"), later.minusSeconds(1)))
+                .isPresent();
+        assertThat(accounts.authenticate(new SecretHash("dora@corp"), later)).isEmpty();
+        assertThat(logIn(accounts, "eve@corp", later).users())
+                .extracting(Accounts.User::name)
+                .containsExactly("eve@corp");
+    }
+
+    @Test
+    void localAndExternalNamesCannotMeet() {
+        assertThat(logIn(Accounts.EMPTY, "ada", NOW)).isEqualTo(Accounts.EMPTY);
+        assertThat(
+                        AccessStateMachine.decide(
+                                Accounts.EMPTY,
+                                NOW,
+                                new AccessInput.AddUser(
+                                        "ada@corp", VIEWER, new SecretHash("code"))))
+                .isInstanceOf(Decision.Rejected.class);
+    }
+
+    @Test
+    void highestRoleAppliesOnlyToItsOwnVms() {
+        var groups =
+                List.of(
+                        new LoginProvider.GroupRole("all", VIEWER),
+                        new LoginProvider.GroupRole(
+                                "web", new Permissions(Role.OPERATOR, List.of("web*"))),
+                        new LoginProvider.GroupRole(
+                                "db", new Permissions(Role.OPERATOR, List.of("db"))));
+        var directory =
+                new Directory(
+                        "corp", List.of(), Optional.empty(), "", "", new Secret(""), "uid", groups);
+
+        assertThat(directory.permissionsOf(_ -> true))
+                .contains(new Permissions(Role.OPERATOR, List.of("web*", "db")));
+        assertThat(directory.permissionsOf("all"::equals)).contains(VIEWER);
+        assertThat(directory.permissionsOf(_ -> false)).isEmpty();
+    }
+}

@@ -1,0 +1,62 @@
+package dev.belay.feature.access;
+
+import com.nimbusds.oauth2.sdk.http.HTTPResponse;
+import com.nimbusds.oauth2.sdk.http.ReadOnlyHTTPRequest;
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLContext;
+
+/**
+ * Sends requests to a provider. The library's own sender would read an answer of any size, for any
+ * time.
+ */
+record OidcTransport(SSLContext tls) {
+    private static final int MAX_ANSWER_BYTES = 256 * 1024;
+
+    HTTPResponse send(ReadOnlyHTTPRequest request) throws IOException {
+        var body =
+                Optional.ofNullable(request.getBody())
+                        .map(HttpRequest.BodyPublishers::ofString)
+                        .orElseGet(HttpRequest.BodyPublishers::noBody);
+        var builder =
+                HttpRequest.newBuilder(request.getURI()).method(request.getMethod().name(), body);
+        request.getHeaderMap()
+                .forEach((name, values) -> values.forEach(value -> builder.header(name, value)));
+        var client =
+                HttpClient.newBuilder()
+                        .version(HttpClient.Version.HTTP_1_1)
+                        .sslContext(tls)
+                        .build();
+        try {
+            var answer =
+                    client.sendAsync(
+                                    builder.build(),
+                                    HttpResponse.BodyHandlers.limiting(
+                                            HttpResponse.BodyHandlers.ofString(), MAX_ANSWER_BYTES))
+                            .get(ProviderCall.STEP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            var response = new HTTPResponse(answer.statusCode());
+            answer.headers()
+                    .map()
+                    .forEach((name, values) ->
+                            response.setHeader(name, values.toArray(String[]::new)));
+            response.setBody(answer.body());
+            return response;
+        } catch (ExecutionException e) {
+            throw new IOException(e);
+        } catch (TimeoutException _) {
+            throw new IOException(
+                    "the request to %s timed out".formatted(request.getURI().getPath()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException(e);
+        } finally {
+            client.shutdownNow();
+        }
+    }
+}

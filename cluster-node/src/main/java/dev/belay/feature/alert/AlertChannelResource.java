@@ -1,0 +1,173 @@
+package dev.belay.feature.alert;
+
+import dev.belay.cluster.Singletons;
+import dev.belay.config.AlertSettings;
+import dev.belay.decision.access.AccessStateMachine;
+import dev.belay.decision.access.Secret;
+import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.decision.alert.AlertReceivers.MailReceiver;
+import dev.belay.decision.alert.AlertReceivers.Receiver;
+import dev.belay.decision.alert.AlertReceivers.WebhookReceiver;
+import dev.belay.http.ApiContext;
+import dev.belay.http.HandlerGroup;
+import dev.belay.http.QueryParameters;
+import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.Responses;
+import dev.belay.http.RouteTable;
+import dev.belay.input.FieldReader;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** Serves {@code /alert-channels}. */
+public record AlertChannelResource(ApiContext api) implements Resource {
+    private static final int MAX_TEXT_LENGTH = 2000;
+    private static final int MAX_PORT = 65_535;
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
+
+    /** It has only the URL's host, because the rest is secret. */
+    public record WebhookView(String name, String host, String format) {}
+
+    public record MailView(
+            String name,
+            String to,
+            String server,
+            int port,
+            String tls,
+            String user,
+            String from) {}
+
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listAlertChannels", this::list);
+        routes.onWithPathParameter("setAlertChannel", this::set);
+        routes.onWithPathParameter("removeAlertChannel", this::remove);
+    }
+
+    private static Record view(Receiver receiver) {
+        return switch (receiver) {
+            case WebhookReceiver(var name, var url, var format) ->
+                    new WebhookView(
+                            name,
+                            url.value().replaceFirst("^https?://([^/?#]*@)?([^/?#]*).*", "$2"),
+                            format);
+            case MailReceiver mail ->
+                    new MailView(
+                            mail.name(),
+                            mail.to(),
+                            mail.server(),
+                            mail.port(),
+                            mail.tls(),
+                            mail.user(),
+                            mail.from());
+        };
+    }
+
+    private HttpResponse list(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return api.respondWith(
+                api.state(Singletons.ALERT_RECEIVERS).all().stream()
+                        .map(AlertChannelResource::view)
+                        .toList());
+    }
+
+    private HttpResponse set(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var receiver =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "url for a webhook, or to and server for mail",
+                        fields -> read(name, fields));
+        submit(request, new AlertReceivers.SetReceiver(receiver));
+        return Responses.json(200, view(receiver));
+    }
+
+    private HttpResponse remove(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        submit(request, new AlertReceivers.RemoveReceiver(name));
+        return Responses.json(200, Map.of("removed", name));
+    }
+
+    /** Waits for this node's copy, which a test alert uses. */
+    private void submit(HttpRequest request, AlertReceivers.Input input) {
+        var stored =
+                api.submit(request, "change an alert channel", Singletons.ALERT_RECEIVERS, input);
+        HandlerGroup.pollUntil(
+                CATCH_UP_TIMEOUT, () -> api.state(Singletons.ALERT_RECEIVERS).equals(stored));
+    }
+
+    private Receiver read(String name, FieldReader fields) {
+        if (!AccessStateMachine.NAME_PATTERN.matcher(name).matches()) {
+            fields.addError(
+                    "name",
+                    "expected 1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter");
+        }
+        if (fields.has("to") || fields.has("server")) {
+            return readMail(name, fields);
+        }
+        var url = fields.secret("url", MAX_TEXT_LENGTH).map(String::strip);
+        if (url.flatMap(text -> AlertSettings.findError("webhook", text)).isPresent()) {
+            fields.addError("url", "expected an HTTP or HTTPS URL");
+        }
+        return new WebhookReceiver(
+                name,
+                new Secret(fields.required("url", url, "an HTTP or HTTPS URL")),
+                setting(fields, "format", "webhook-format").orElse("auto"));
+    }
+
+    /**
+     * An omitted password keeps the current one, unless it would go to another server or with less
+     * protection.
+     */
+    private MailReceiver readMail(String name, FieldReader fields) {
+        var server =
+                fields.required(
+                        "server", setting(fields, "server", "mail.server"), "the mail server");
+        int port = fields.number("port", 0, MAX_PORT, Optional.of(0));
+        var tls = setting(fields, "tls", "mail.tls").orElse("starttls");
+        var user = fields.text("user", MAX_TEXT_LENGTH).orElse("");
+        var password =
+                fields.secret("password", MAX_TEXT_LENGTH)
+                        .or(() ->
+                                api.state(Singletons.ALERT_RECEIVERS)
+                                        .find(name)
+                                        .filter(MailReceiver.class::isInstance)
+                                        .map(MailReceiver.class::cast)
+                                        .filter(old ->
+                                                old.server().equals(server)
+                                                        && old.port() == port
+                                                        && old.tls().equals(tls)
+                                                        && old.user().equals(user))
+                                        .map(old -> old.password().value()));
+        if (!user.isEmpty() && tls.equals("off") && !AlertSettings.isLocalServer(server)) {
+            fields.addError(
+                    "tls", "must be starttls or on; otherwise the password is sent unencrypted");
+        }
+        return new MailReceiver(
+                name,
+                fields.required("to", setting(fields, "to", "mail.to"), "the recipients"),
+                server,
+                port,
+                tls,
+                user,
+                new Secret(
+                        user.isEmpty()
+                                ? ""
+                                : fields.required(
+                                        "password",
+                                        password,
+                                        "the user's password, again if the server is new")),
+                setting(fields, "from", "mail.from").orElse(""));
+    }
+
+    private static Optional<String> setting(FieldReader fields, String field, String key) {
+        var value = fields.text(field, MAX_TEXT_LENGTH);
+        value.flatMap(text -> AlertSettings.findError(key, text))
+                .ifPresent(error -> fields.addError(field, error));
+        return value;
+    }
+}

@@ -1,0 +1,108 @@
+package dev.belay.feature.alert;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.http.TestNode;
+import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class StoredChannelsTest {
+    private final TestNode node =
+            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    private TestNode.Response set(String settings) {
+        return node.send("PUT", "/api/v1/alert-channels/ops", "application/yaml", settings);
+    }
+
+    @Test
+    void refusesInvalidSettingsWithoutQuotingSecrets() {
+        var mail = "{to: ops@example.org, user: belay, server: %s}";
+
+        assertThat(set("url: chat.example.org/token-12345").raw().body())
+                .contains("HTTP or HTTPS URL")
+                .doesNotContain("token-12345");
+        assertThat(
+                        set(mail.formatted("mail.example.org, password: secret, tls: 'off'"))
+                                .raw()
+                                .body())
+                .contains("unencrypted");
+        assertThat(set(mail.formatted("mail.example.org, password: secret")).raw().body())
+                .contains("starttls")
+                .doesNotContain("secret");
+        assertThat(set(mail.formatted("mail.example.org")).status()).isEqualTo(200);
+        assertThat(set(mail.formatted("other.example.org")).raw().body()).contains("password");
+    }
+
+    @Test
+    void repairedChannelDeliversWhatItCouldNot(@TempDir Path directory) throws IOException {
+        var received = new CopyOnWriteArrayList<String>();
+        var receiver =
+                HttpServer.create(
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                        0,
+                        "/right",
+                        exchange -> {
+                            received.add(
+                                    new String(
+                                            exchange.getRequestBody().readAllBytes(),
+                                            StandardCharsets.UTF_8));
+                            exchange.sendResponseHeaders(204, -1);
+                            exchange.close();
+                        });
+        receiver.start();
+        var url = "url: http://127.0.0.1:%d/".formatted(receiver.getAddress().getPort());
+        set(url + "wrong");
+        // The fake cluster triggers an alert, because its server beta never joined.
+        var minutes = new AtomicLong();
+        InstantSource fastClock = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
+        var service =
+                new AlertService(
+                        node.cluster,
+                        new ServerName("alpha"),
+                        () -> true,
+                        fastClock.withZone(ZoneOffset.UTC),
+                        new AlertTransports("", Webhook.NONE, Optional.empty()),
+                        account -> new AlertMailer(account, "", () -> ""),
+                        "",
+                        directory.resolve("no-data"));
+        service.tasks().forEach(PeriodicTask::start);
+        try {
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> !service.deliveryConcerns().isEmpty());
+
+            set(url + "right");
+
+            await().atMost(Duration.ofMinutes(1))
+                    .untilAsserted(() ->
+                            assertThat(received).anyMatch(body -> body.contains("server/beta")));
+            node.send("DELETE", "/api/v1/alert-channels/ops", "", "");
+            assertThat(service.sendTestAlert()).isEmpty();
+        } finally {
+            service.tasks().forEach(PeriodicTask::close);
+            receiver.stop(0);
+        }
+    }
+}
