@@ -79,7 +79,11 @@ public final class ChangeSplitter {
         if (VmChanges.changesRequiringRestart(current.withNics(nics), requested).isEmpty()) {
             return requested;
         }
-        return current.withManagementSettingsOf(requested)
+        var settings =
+                needsPendingDevice(current, requested)
+                        ? requested.withHealthCheck(current.healthCheck())
+                        : requested;
+        return current.withManagementSettingsOf(settings)
                 .withPlacement(requested.placement())
                 .withNics(nics)
                 .withDisks(
@@ -90,6 +94,19 @@ public final class ChangeSplitter {
                                 current.cdroms(),
                                 requested.cdroms(),
                                 (drive, other) -> drive.name().equals(other.name())));
+    }
+
+    /** Such a health check would fail until the next start, although the guest is well. */
+    private static boolean needsPendingDevice(VmSpec current, VmSpec requested) {
+        return requested
+                .healthCheck()
+                .filter(check ->
+                        switch (check.type()) {
+                            case AGENT -> !current.guestAgent();
+                            case TCP -> requested.nics().size() > current.nics().size();
+                            case WATCHDOG -> !current.hasWatchdogDevice();
+                        })
+                .isPresent();
     }
 
     private static <T> List<T> replaceEach(

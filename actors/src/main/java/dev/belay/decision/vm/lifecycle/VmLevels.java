@@ -79,7 +79,7 @@ public final class VmLevels {
 
     private static Optional<Rejected<VmEvent, VmAction>> checkFastPathAndVhost(VmSpec spec) {
         var remedy =
-                ". Use level COMPONENT, or remove that option from the VM's specification while the VM is stopped";
+                ". Use level COMPONENT, or remove that option from the VM's specification and reboot the VM";
         if (spec.usesFastPath()) {
             return reject(
                     "Level SYSTEM does not support fastPath: a hung disk would block QEMU itself, which lockstep must be able to stop"

@@ -20,6 +20,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
+import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
@@ -64,6 +65,43 @@ class PendingChangesTest {
 
         assertThat(changed.spec()).isEqualTo(SPEC.withTags(List.of("prod")));
         assertThat(changed.vm().requestedSpec()).isEqualTo(LARGER.withTags(List.of("prod")));
+    }
+
+    @Test
+    void healthCheckWaitsOnlyForDeviceThatItNeeds() {
+        var agent =
+                Optional.of(
+                        new HealthCheck(
+                                HealthCheck.Type.AGENT,
+                                Optional.empty(),
+                                Optional.empty(),
+                                60,
+                                300,
+                                true,
+                                3));
+        var tcp =
+                Optional.of(
+                        new HealthCheck(
+                                HealthCheck.Type.TCP,
+                                Optional.of(22),
+                                Optional.of("10.0.0.5"),
+                                60,
+                                300,
+                                true,
+                                3));
+        var secondNic = new NicSpec("br1", "52:54:00:00:00:02", Optional.empty());
+
+        for (var requested :
+                List.of(
+                        SPEC.withGuestAgent(true).withHealthCheck(agent),
+                        SPEC.withNics(List.of(NIC, secondNic)).withHealthCheck(tcp))) {
+            var changed = change(RUNNING, requested);
+
+            assertThat(changed.spec()).isEqualTo(SPEC);
+            assertThat(after(changed, new VmInput.Stop(false), GONE).spec()).isEqualTo(requested);
+        }
+        assertThat(change(RUNNING, LARGER.withHealthCheck(tcp)).spec())
+                .isEqualTo(SPEC.withHealthCheck(tcp));
     }
 
     @Test
