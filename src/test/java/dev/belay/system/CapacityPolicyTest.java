@@ -1,15 +1,19 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Gatherers;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Fills two servers with VMs that never boot, and so never touch their memory. */
 @Tag("failover")
@@ -20,7 +24,8 @@ class CapacityPolicyTest {
     private final ClusterDriver cluster = new ClusterDriver(lab);
 
     @Test
-    void refusesTheStartThatDoesNotFitButNeverAFailover() throws IOException {
+    void refusesTheStartThatDoesNotFitButNeverAFailover(@TempDir Path directory)
+            throws IOException {
         int serverMiB = cluster.node("alpha").path("memoryMiB").asInt();
         int vmMiB = serverMiB * 2 / 5;
         var names = List.of("a", "b", "c");
@@ -52,6 +57,16 @@ class CapacityPolicyTest {
                                                         .status()))
                         .toList();
         assertThat(statuses).containsExactlyInAnyOrder(202, 202, 409);
+
+        var file =
+                Files.writeString(
+                        directory.resolve("d.yaml"),
+                        "{name: d, memoryMiB: %d, disks: [{name: root, kind: mirrored, sizeMiB: 8}]}"
+                                .formatted(vmMiB));
+        assertThatThrownBy(() -> cluster.belay("apply --dry-run -f " + file))
+                .hasMessageContaining("--override-capacity");
+        assertThat(cluster.belay("apply --dry-run --override-capacity -f " + file))
+                .contains("create VM d");
 
         cluster.belay("vm start --override-capacity " + names.get(statuses.indexOf(409)));
         assertThat(cluster.belay("cluster capacity")).contains("would stay down");

@@ -97,7 +97,8 @@ public final class CliCommands {
             args.set(0, "server");
         }
         if (args.size() > 1
-                && Set.of("server", "image", "user", "token").contains(args.getFirst())) {
+                && Set.of("server", "image", "user", "token", "alert", "provider")
+                        .contains(args.getFirst())) {
             args.set(
                     1, Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
         }

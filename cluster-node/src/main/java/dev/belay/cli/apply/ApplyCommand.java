@@ -5,6 +5,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
+import dev.belay.cli.vm.CapacityOverride;
 import dev.belay.input.PlainText;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Implements {@code belay apply}. */
@@ -60,6 +62,8 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
             description = "Do not ask before deleting")
     private boolean isConfirmed;
 
+    @Mixin private final CapacityOverride override = new CapacityOverride();
+
     public ApplyCommand(Environment environment) {
         super(environment);
     }
@@ -99,6 +103,10 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
         });
     }
 
+    private VmOptions vmOptions() {
+        return new VmOptions(!noStart, override);
+    }
+
     private List<Step> plan(Session session) throws InterruptedException {
         var files = DefinitionFiles.read(paths);
         requireNoErrors(session, files.errors());
@@ -108,7 +116,7 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
                     "Found no VM, backup job or target. Nothing was changed.",
                     "File names must end in .yaml, .yml or .json.");
         }
-        var planner = new Planner(session.client(), definitions, !noStart);
+        var planner = new Planner(session.client(), definitions, vmOptions());
         var checked = new AtomicInteger();
         var steps =
                 new ArrayList<>(
@@ -139,7 +147,7 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
         for (int done = 0; done < steps.size(); done++) {
             var step = steps.get(done);
             try {
-                var response = step.run(session.client(), !noStart);
+                var response = step.run(session.client(), vmOptions());
                 if (step.action() == Step.Action.CREATE) {
                     response.body()
                             .path("warnings")

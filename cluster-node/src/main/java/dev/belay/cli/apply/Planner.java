@@ -23,14 +23,14 @@ final class Planner {
 
     private final ApiClient client;
     private final List<Definition> definitions;
-    private final boolean startsNewVms;
+    private final VmOptions options;
     private final Map<Definition.Kind, Map<String, JsonNode>> existing =
             new EnumMap<>(Definition.Kind.class);
     private final List<String> errors = new ArrayList<>();
 
-    Planner(ApiClient client, List<Definition> definitions, boolean startsNewVms)
+    Planner(ApiClient client, List<Definition> definitions, VmOptions options)
             throws InterruptedException {
-        this.startsNewVms = startsNewVms;
+        this.options = options;
         this.client = client;
         this.definitions = definitions;
         for (var kind : Definition.Kind.values()) {
@@ -89,11 +89,10 @@ final class Planner {
         var content = Content.json(definition.body());
         var preview =
                 kind == Definition.Kind.VM && !exists
-                        ? client.send("POST", "/vms?dryRun=true&start=" + startsNewVms, content)
-                                .body()
+                        ? client.send("POST", options.creationPath(true), content).body()
                         : client.send(
                                         "PUT",
-                                        kind.pathOf(definition.name()) + "?dryRun=true",
+                                        options.changePath(kind, definition.name(), true),
                                         content)
                                 .body();
         var target = definition.body().path("target").asText();

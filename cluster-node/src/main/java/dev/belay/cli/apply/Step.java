@@ -48,15 +48,15 @@ record Step(Action action, Definition.Kind kind, String name, JsonNode body, Jso
     }
 
     /** Fails if someone has changed the settings, or taken the name, since the dry run. */
-    ApiClient.Response run(ApiClient client, boolean startsNewVm) throws InterruptedException {
+    ApiClient.Response run(ApiClient client, VmOptions options) throws InterruptedException {
         if (action == Action.DELETE) {
             return client.sendWithoutBody("DELETE", kind.pathOf(name));
         }
         return kind == Definition.Kind.VM && action == Action.CREATE
-                ? client.post("/vms?start=" + startsNewVm, body)
+                ? client.post(options.creationPath(false), body)
                 : client.send(
                         "PUT",
-                        kind.pathOf(name),
+                        options.changePath(kind, name, false),
                         Content.json(body).onlyIfMatching(preview.path("etag").asText()));
     }
 }

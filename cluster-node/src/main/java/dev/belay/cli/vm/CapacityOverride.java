@@ -3,13 +3,13 @@ package dev.belay.cli.vm;
 import picocli.CommandLine.Option;
 
 /** The option that waives the failover capacity policy for one request. */
-final class CapacityOverride {
+public final class CapacityOverride {
     @Option(
             names = "--override-capacity",
             description = "Proceed even if a VM could not fail over afterward (admins only)")
     private boolean isSet;
 
-    String addTo(String path) {
+    public String addTo(String path) {
         return isSet ? path + (path.contains("?") ? "&" : "?") + "overrideCapacity=true" : path;
     }
 }

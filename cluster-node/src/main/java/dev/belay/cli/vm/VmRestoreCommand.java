@@ -71,6 +71,7 @@ final class VmRestoreCommand extends VmSubcommand {
     private boolean noStart;
 
     @Mixin private final StorageOption storage = new StorageOption();
+    @Mixin private final CapacityOverride override = new CapacityOverride();
     @Mixin private final WaitOptions waitOptions = new WaitOptions();
 
     @Override
@@ -222,7 +223,7 @@ final class VmRestoreCommand extends VmSubcommand {
     private Response createVm(Session session, String apiPath, ObjectNode spec)
             throws InterruptedException {
         try {
-            return session.client().post(apiPath, spec);
+            return session.client().post(override.addTo(apiPath), spec);
         } catch (CliException e) {
             if (e.code().equals("name-taken")) {
                 throw nameTakenError(spec.path("name").asText());

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cli.TestCli;
 import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.vm.CapacityOverride;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.http.TestNode;
 import java.io.IOException;
@@ -200,11 +201,12 @@ class ApplyCommandTest {
                         + BACKUPS.replace("target: nas", "target: nas\nkeepDaily: 9"));
 
         try (var client = new ApiClient(List.of(node.uri()), Optional.empty(), Optional.empty())) {
+            var options = new VmOptions(true, new CapacityOverride());
             var steps =
                     new Planner(
                                     client,
                                     DefinitionFiles.read(List.of(directory)).definitions(),
-                                    true)
+                                    options)
                             .plan(() -> {});
             cli.output("vm change web --priority 6");
             cli.output("backup job set nightly --target nas --all --keep-daily 2");
@@ -213,7 +215,7 @@ class ApplyCommandTest {
                     .filteredOn(step -> step.action() == Step.Action.CHANGE)
                     .hasSize(2)
                     .allSatisfy(step ->
-                            assertThatThrownBy(() -> step.run(client, true))
+                            assertThatThrownBy(() -> step.run(client, options))
                                     .hasMessageContaining("changed by someone else"));
         }
         assertThat(node.cluster.vms().getFirst().spec().priority()).isEqualTo(6);
