@@ -87,11 +87,7 @@ final class YamlDocumentParser {
                     "the document is too large after expanding aliases (*name)");
         }
         if (node.getTag().getValue().startsWith("!")) {
-            throw new UnreadableInputException(
-                    "line %d contains the unsupported tag %s"
-                            .formatted(
-                                    lineNumber(node),
-                                    FieldReader.toDisplayText(node.getTag().getValue())));
+            throw new UnreadableInputException(YamlTypos.describeUnquoted(lineNumber(node), '!'));
         }
         if (++depth > MAX_DEPTH) {
             throw new UnreadableInputException(

@@ -2,6 +2,7 @@ package dev.belay.input;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 
@@ -22,6 +23,8 @@ final class YamlTypos {
     private static final Pattern SECOND_COLON =
             Pattern.compile(LINE_PREFIX + "([A-Za-z]+): +([^\"'{\\[>|&*!].*: .*)$");
 
+    private static final Pattern SECRET_KEY = Pattern.compile("(?i)password|secret|token|url");
+
     private YamlTypos() {}
 
     /**
@@ -40,11 +43,8 @@ final class YamlTypos {
             var colonMatcher = NO_SPACE_AFTER_COLON.matcher(line);
             if (colonMatcher.matches()) {
                 return Optional.of(
-                        "missing space after the colon on line %d; use %s: %s"
-                                .formatted(
-                                        i + 1,
-                                        colonMatcher.group(1),
-                                        FieldReader.toDisplayText(colonMatcher.group(2))));
+                        "missing space after the colon on line %d; use %s"
+                                .formatted(i + 1, withSpace(colonMatcher)));
             }
             var dashMatcher = NO_SPACE_AFTER_DASH.matcher(line);
             if (dashMatcher.matches()) {
@@ -60,15 +60,26 @@ final class YamlTypos {
     static Optional<String> diagnoseToken(String token) {
         var colonMatcher = NO_SPACE_AFTER_COLON.matcher(token);
         if (colonMatcher.matches()) {
-            return Optional.of(
-                    "missing space after the colon; use %s: %s"
-                            .formatted(
-                                    colonMatcher.group(1),
-                                    FieldReader.toDisplayText(colonMatcher.group(2))));
+            return Optional.of("missing space after the colon; use " + withSpace(colonMatcher));
         }
         return token.matches("-[A-Za-z]+")
                 ? Optional.of("missing space after the dash; use - " + token.substring(1) + ":")
                 : Optional.empty();
+    }
+
+    private static String withSpace(MatchResult keyAndValue) {
+        var key = keyAndValue.group(1);
+        return key
+                + ": "
+                + (SECRET_KEY.matcher(key).find()
+                        ? "…"
+                        : FieldReader.toDisplayText(keyAndValue.group(2)));
+    }
+
+    /** Omits the value, which is often a password. */
+    static String describeUnquoted(int line, char first) {
+        return "line %d has %s; if a value begins with %c, put it in quotes"
+                .formatted(line, first == '!' ? "an unsupported tag" : "an undefined alias", first);
     }
 
     /**
@@ -80,6 +91,12 @@ final class YamlTypos {
         var problem = String.valueOf(error.getProblem());
         if (position == null) {
             return Optional.empty();
+        }
+        if (problem.startsWith("found undefined")) {
+            return Optional.of(
+                    describeUnquoted(
+                            position.getLine() + 1,
+                            problem.startsWith("found undefined alias") ? '*' : '!'));
         }
         boolean isBlockEndError = problem.startsWith("expected <block end>");
         if (!isBlockEndError && !problem.startsWith("mapping values are not allowed")) {

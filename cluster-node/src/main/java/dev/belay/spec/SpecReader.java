@@ -516,7 +516,7 @@ public final class SpecReader {
             return "; download it to each server first: curl -fLo /srv/images/<name> <url>";
         }
         return text.matches("[a-z0-9+]+:.*")
-                ? "; only file paths are supported, so mount the storage on each server or copy the file there"
+                ? "; mount the storage on each server or copy the file there. For Ceph and LUNs, see docs/shared-storage.md"
                 : "";
     }
 

@@ -177,8 +177,8 @@ class SpecInputFormatsTest {
                 "cpus: 2ZERO | line 4 contains the invisible character U+200B",
                 "cpus: 2BELL | line 4 contains the invalid character U+0007",
                 "cpus: 2NEXTcpus: 3 | 'cpus' on lines 4 and 5",
-                "cpus: *number | undefined alias number (line 4",
-                "cpus: !include x | line 4 contains the unsupported tag !include",
+                "cpus: *number | line 4 has an undefined alias",
+                "cpus: !include x | line 4 has an unsupported tag",
             })
     void reportsSyntaxErrorWithLineNumber(String line, String expectedMessage) {
         var invalidLine =

@@ -93,7 +93,7 @@ class SpecTyposTest {
             value = {
                 "image: 'file:///srv/web.qcow2' | use /srv/web.qcow2",
                 "image: 'https://example.org/web.qcow2' | curl -fLo",
-                "image: 's3://images/web' | only file paths",
+                "image: 's3://images/web' | mount the storage",
                 "file: /srv/web.qcow2 | use image: /srv/web.qcow2",
                 "size: 67108864 | use sizeMiB: 64 if you meant 67108864 bytes",
             })
