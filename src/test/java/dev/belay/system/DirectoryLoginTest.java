@@ -164,6 +164,7 @@ class DirectoryLoginTest {
                                         Map.of())
                                 .status())
                 .isEqualTo(422);
+        assertThat(lab.logFile("alpha")).content().contains("the account is disabled");
         for (var path : List.of("/providers", "/events?max=1000", "/activity")) {
             assertThat(LoginLab.send(lab, "GET", path, adminToken, Map.of()).body().toString())
                     .contains("example.test")
@@ -200,7 +201,7 @@ class DirectoryLoginTest {
                         List.of(good, "ldaps://" + controller.address),
                         "caCertificate",
                         NullNode.getInstance()));
-        assertThat(test()).allSatisfy(result -> assertThat(result).contains("certification path"));
+        assertThat(test()).allSatisfy(result -> assertThat(result).contains("set caCertificate"));
         assertThat(logIn("dora@example.test", PASSWORD).status()).isEqualTo(503);
 
         change(Map.of("caCertificate", controller.certificate(), "bindPassword", "wrong"));

@@ -1,6 +1,7 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.node.NullNode;
@@ -200,9 +201,9 @@ class OidcLoginTest {
 
     @Test
     @Order(4)
-    void adminSeesWhyProviderCannotBeUsed() throws IOException {
+    void adminSeesWhyProviderCannotBeUsed(@TempDir Path directory) throws IOException {
         assertThat(testWith(Map.of("caCertificate", NullNode.getInstance())))
-                .contains("certification path");
+                .contains("set caCertificate");
         assertThat(
                         testWith(
                                 Map.of(
@@ -210,6 +211,24 @@ class OidcLoginTest {
                                         issuer.replace(keycloak.address, keycloak.otherAddress))))
                 .contains(keycloak.otherAddress);
         assertThat(testWith(Map.of("issuer", issuer + "/"))).containsIgnoringCase("issuer");
+        assertThat(testWith(Map.of("issuer", issuer + "x"))).contains("404", "check the issuer");
+        assertThat(testWith(Map.of("clientSecret", "wrong"))).contains("rejects the client");
+        assertThatThrownBy(() ->
+                        Script.run(
+                                "../../belay",
+                                "login",
+                                lab.apiUri("alpha").toString(),
+                                "--provider",
+                                "other"))
+                .hasMessageContaining("unauthorized_client");
+        assertThat(testWith(Map.of("clientSecret", SECRET, "scopes", List.of("unknown"))))
+                .contains("can read its metadata");
+        try (var browser = new Browser(directory)) {
+            browser.open(lab.apiUri("alpha"));
+            browser.click("Continue with other");
+            browser.awaitText(".refusal", "invalid_scope");
+        }
+        assertThat(lab.logFile("alpha")).content().contains("invalid_scope");
 
         keycloak.pause();
 

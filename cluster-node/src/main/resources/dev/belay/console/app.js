@@ -9,7 +9,7 @@ import { html, nothing, render } from './lit-html.js';
 import { completeMove, fragmentWithLogin, prepareMove } from './login-move.js';
 import * as newVm from './new-vm.js';
 import * as nodes from './nodes.js';
-import { completeOidcLogin, providerButtons } from './oidc.js';
+import { completeOidcLogin, forgetOidcFailure, providerButtons } from './oidc.js';
 import { dialog } from './orders.js';
 import * as overview from './overview.js';
 import { explain } from './remedies.js';
@@ -94,7 +94,7 @@ function refused({ status, type, detail, hint, accounts, refusal }) {
   }
   const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint.replace(/(:| An admin can look up user names:) belay .*/, '.').replace('..', '.')}</p>` : nothing;
   return accounts
-    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your username and password. For a company account, the name is USER@DIRECTORY.')}
+    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your username and password. For a company account, add the directory, as in dora@example.org.')}
       <form class="token" @submit=${login}>
         ${isFirstTime
           ? html`<label>Invitation code <input name="invitation" autocomplete="off" required></label>`
@@ -129,11 +129,13 @@ function otherForm() {
   draw();
 }
 
-function login(event) {
+async function login(event) {
   event.preventDefault();
+  forgetOidcFailure();
   forget(); // It was fetched with another user's permissions.
   const typed = Object.fromEntries(new FormData(event.target));
-  open(Object.fromEntries(Object.entries(typed).map(([name, text]) => [name, name === 'password' ? text : text.trim()])));
+  await open(Object.fromEntries(Object.entries(typed).map(([name, text]) => [name, name === 'password' ? text : text.trim()])));
+  document.querySelector('form.token [name=code]')?.focus();
 }
 
 function logout() {

@@ -23,9 +23,12 @@ export const providerButtons = () => html`<p class="actions">${/** @type {string
   html`<button @click=${() => begin(name)}>Continue with ${name}</button>`)}</p>${refusal(failure)}`;
 
 export async function completeOidcLogin() {
-  const { code, state, iss, error } = Object.fromEntries(new URLSearchParams(location.search));
+  const { code, state, iss, error, error_description: description } = Object.fromEntries(new URLSearchParams(location.search));
   if (!state) return;
   history.replaceState(null, '', `${location.pathname}${sessionStorage.getItem(PAGE_KEY) ?? ''}`);
-  // Anyone can send a link with an error, so its text is not shown.
-  failure = error ? { detail: 'The provider refused or canceled the login.', hint: '' } : (await send('POST', 'session/oidc', { code, state, iss })).problem;
+  failure = (await send('POST', 'session/oidc', { code, state, iss, error, error_description: description?.replace(/\s+/g, ' ') || undefined })).problem;
+}
+
+export function forgetOidcFailure() {
+  failure = undefined;
 }

@@ -93,6 +93,7 @@ async function give(/** @type {SubmitEvent} */ event) {
   if (!problem && !own.result && shown === own) leave();
   refresh();
   redraw();
+  if (problem) document.querySelector('dialog .actions')?.scrollIntoView({ block: 'nearest' }); // The error is above them.
 }
 
 const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>

@@ -17,16 +17,20 @@ const AGAIN = 'needed again for a new server or certificate';
 
 const toLine = (/** @type {GroupRole} */ { group, role, vms }) => `${role.toLowerCase()}${vms.length ? ` of ${vms.join(', ')}` : ''}: ${group}`;
 
-/** The API reports what is wrong with a line that does not fit. */
 function fromLine(/** @type {string} */ line) {
-  const [, role, vms = '', group = line] = line.match(GROUP_LINE) ?? [];
+  const [, role, vms = '', group] = line.match(GROUP_LINE) ?? [];
   return { group, role, vms: split(vms) };
 }
 
-const save = (/** @type {Values} */ { name, groups, ...rest }) => send('PUT', `providers/${encodeURIComponent(name)}`, {
-  ...Object.fromEntries(Object.entries(given(rest)).map(([field, text]) => [field, ['servers', 'scopes'].includes(field) ? split(text) : text])),
-  groups: groups.split('\n').map((line) => line.trim()).filter(Boolean).map(fromLine),
-});
+async function save(/** @type {Values} */ { name, groups, ...rest }) {
+  const lines = groups.split('\n').map((line) => line.trim()).filter(Boolean);
+  const misfit = lines.find((line) => !GROUP_LINE.test(line));
+  if (misfit) return { problem: { detail: `'${misfit}' has no role.`, hint: "Begin the line with 'viewer: ', 'operator: ', 'operator of web*: ' or 'admin: '." } };
+  return send('PUT', `providers/${encodeURIComponent(name)}`, {
+    ...Object.fromEntries(Object.entries(given(rest)).map(([field, text]) => [field, ['servers', 'scopes'].includes(field) ? split(text) : text])),
+    groups: lines.map(fromLine),
+  });
+}
 
 /** @type {(kind: string, text: string, inputs: Input[], groupExample: string, now?: Provider) => Order} */
 const form = (kind, text, inputs, groupExample, now) => ({
@@ -36,7 +40,7 @@ const form = (kind, text, inputs, groupExample, now) => ({
     { label: 'Name', name: 'name', now: now?.name, placeholder: 'such as example.org', isRequired: true, isFixed: Boolean(now) },
     ...inputs,
     { label: 'CA certificate (PEM)', name: 'caCertificate', type: 'lines', now: now?.caCertificate ?? '', placeholder: "the nodes' usual certificate authorities" },
-    { label: 'Roles of groups, one on each line', name: 'groups', type: 'lines', now: now?.groups.map(toLine).join('\n'), isRequired: true, placeholder: groupExample },
+    { label: 'Roles of groups, one ROLE: GROUP on each line', name: 'groups', type: 'lines', now: now?.groups.map(toLine).join('\n'), isRequired: true, placeholder: groupExample },
   ],
 });
 

@@ -1487,6 +1487,7 @@ paths:
       responses:
         '200': {description: What to show the user, content: {application/json: {schema: {$ref: '#/components/schemas/DeviceLogin'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
@@ -3511,9 +3512,11 @@ components:
         url: {type: string}
     OidcCallback:
       type: object
-      required: [code, state]
+      required: [state]
       properties:
-        code: {type: string}
+        code: {type: string, description: Required unless there is an error}
+        error: {type: string}
+        error_description: {type: string}
         state: {type: string}
         iss: {type: string}
     DeviceLogin:

@@ -38,7 +38,7 @@ public final class AlertCommand extends ApiCommand {
                     .anyMatch(channel -> !channel.path("fault").asText().isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
-                        "Fix it on all nodes, because any of them may send alerts. If a webhook rejects the payload, set belay.alerts.webhook-format.");
+                        "It must work from every node, because any of them may send alerts. If a webhook rejects the payload, set its format (in belay.conf: belay.alerts.webhook-format).");
             }
         });
     }

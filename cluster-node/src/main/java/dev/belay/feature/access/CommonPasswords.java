@@ -20,15 +20,17 @@ final class CommonPasswords {
      * Loads the word list each time, because passwords rarely change and a node's heap is small.
      */
     static boolean contains(String password, String userName) {
+        // The estimate would give too much credit for the "!" that complexity rules make people
+        // add.
+        var checked =
+                password.substring(0, Math.min(password.length(), MAX_CHECKED_LENGTH))
+                        .replaceFirst("\\p{Punct}{1,2}$", "");
         try {
             return new ZxcvbnBuilder()
                             .dictionary(StandardDictionaries.PASSWORDS_LOADER.load())
                             .keyboard(StandardKeyboards.QWERTY_LOADER.load())
                             .build()
-                            .measure(
-                                    password.substring(
-                                            0, Math.min(password.length(), MAX_CHECKED_LENGTH)),
-                                    List.of(userName, "belay"))
+                            .measure(checked, List.of(userName, "belay"))
                             .getGuesses()
                     < MIN_GUESSES;
         } catch (IOException e) {

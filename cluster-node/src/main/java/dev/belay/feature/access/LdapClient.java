@@ -26,6 +26,7 @@ import java.security.GeneralSecurityException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -34,6 +35,17 @@ import javax.net.SocketFactory;
 /** Asks one server of a directory, always over TLS. */
 final class LdapClient {
     private static final int MAX_GROUP_DEPTH = 10;
+
+    /** Active Directory reports all of these as invalid credentials, and adds a code. */
+    private static final Map<String, String> ACCOUNT_PROBLEMS =
+            Map.of(
+                    "530", "the account may not log in at this time",
+                    "531", "the account may not log in from this computer",
+                    "532", "the password has expired",
+                    "533", "the account is disabled",
+                    "701", "the account has expired",
+                    "773", "the password must be changed",
+                    "775", "the account is locked");
 
     private final Directory directory;
     private final LDAPConnection connection;
@@ -215,8 +227,17 @@ final class LdapClient {
         var cause = ProviderCall.rootCause(error);
         var text =
                 cause instanceof LDAPException ldap
-                        ? ldap.getResultCode().getName() + " (" + ldap.getMessage() + ")"
-                        : cause.toString();
+                        ? summarize(ldap) + " (" + ldap.getMessage() + ")"
+                        : ProviderCall.describe(cause);
         return FieldReader.toDisplayText(text, 300);
+    }
+
+    private static String summarize(LDAPException error) {
+        return ACCOUNT_PROBLEMS.entrySet().stream()
+                .filter(entry ->
+                        String.valueOf(error.getMessage()).contains("data " + entry.getKey() + ","))
+                .map(Map.Entry::getValue)
+                .findFirst()
+                .orElse(error.getResultCode().getName());
     }
 }

@@ -84,7 +84,8 @@ final class OidcClient {
             String userCode,
             String url,
             long intervalSeconds,
-            long expiresInSeconds) {}
+            long expiresInSeconds)
+            implements Outcome {}
 
     interface Step<T> {
         T run(OidcClient client)
@@ -95,12 +96,13 @@ final class OidcClient {
             throws GeneralSecurityException, GeneralException, IOException {
         this.provider = provider;
         transport = new OidcTransport(ProviderCall.tlsOf(provider));
-        var response =
-                transport.send(
-                        new HTTPRequest(
-                                HTTPRequest.Method.GET,
-                                OIDCProviderMetadata.resolveURL(new Issuer(provider.issuer()))));
-        response.ensureStatusCode(HTTPResponse.SC_OK);
+        var url = OIDCProviderMetadata.resolveURL(new Issuer(provider.issuer()));
+        var response = transport.send(new HTTPRequest(HTTPRequest.Method.GET, url));
+        if (response.getStatusCode() != HTTPResponse.SC_OK) {
+            throw new GeneralException(
+                    "HTTP status %d for %s; check the issuer"
+                            .formatted(response.getStatusCode(), url));
+        }
         metadata = OIDCProviderMetadata.parse(response.getBody());
         if (!metadata.getIssuer().getValue().equals(provider.issuer())) {
             throw new GeneralException(
@@ -161,7 +163,7 @@ final class OidcClient {
         return redeem(grant, Optional.of(attempt.derive("nonce")));
     }
 
-    DeviceLogin beginDeviceLogin() throws GeneralException, IOException, UnavailableException {
+    Outcome beginDeviceLogin() throws GeneralException, IOException, UnavailableException {
         var request =
                 authentication()
                         .map(DeviceAuthorizationRequest.Builder::new)
@@ -174,8 +176,7 @@ final class OidcClient {
                         .build();
         var response = DeviceAuthorizationResponse.parse(transport.send(request.toHTTPRequest()));
         if (!response.indicatesSuccess()) {
-            throw new UnavailableException(
-                    "begin a device login", describe(response.toErrorResponse().getErrorObject()));
+            return new Refused(describe(response.toErrorResponse().getErrorObject()));
         }
         var device = response.toSuccessResponse();
         var url =
@@ -215,6 +216,17 @@ final class OidcClient {
             case "slow_down" -> new Pending(true);
             default -> new Refused(describe(error));
         };
+    }
+
+    /** Redeems an invalid code, because a provider checks the client before the code. */
+    Optional<String> findClientProblem()
+            throws GeneralException, IOException, ParseException, UnavailableException {
+        var attempt = new Attempt(Secrets.newToken(), URI.create("https://localhost/"));
+        return redeem(attempt, "belay-test") instanceof Refused(var cause)
+                        && (cause.startsWith("invalid_client")
+                                || cause.startsWith("unauthorized_client"))
+                ? Optional.of(cause)
+                : Optional.empty();
     }
 
     JWKSet keys() throws GeneralException, IOException, ParseException, UnavailableException {

@@ -54,7 +54,22 @@ public final class OidcResource implements Resource {
         this.sessionResource = sessionResource;
     }
 
-    private record Callback(String code, String state, Optional<String> issuer) {}
+    /** The provider's answer, which has either a code or an error. */
+    private record Callback(
+            String state, Optional<String> issuer, String code, Optional<String> error) {
+        static Callback read(FieldReader fields) {
+            var description =
+                    fields.text("error_description", MAX_VALUE_LENGTH).map(" (%s)"::formatted);
+            var error =
+                    fields.text("error", MAX_VALUE_LENGTH)
+                            .map(code -> code + description.orElse(""));
+            return new Callback(
+                    required(fields, "state"),
+                    fields.text("iss", MAX_VALUE_LENGTH),
+                    error.isEmpty() ? required(fields, "code") : "",
+                    error);
+        }
+    }
 
     private record Poll(String deviceCode, String clientName) {}
 
@@ -121,13 +136,7 @@ public final class OidcResource implements Resource {
         admit(request);
         var callback =
                 RequestBody.read(
-                        (HttpEntity.Strict) request.entity(),
-                        "code and state",
-                        fields ->
-                                new Callback(
-                                        required(fields, "code"),
-                                        required(fields, "state"),
-                                        fields.text("iss", MAX_VALUE_LENGTH)));
+                        (HttpEntity.Strict) request.entity(), "code and state", Callback::read);
         var nameAndSecret = SessionResource.cookie(request, COOKIE).orElse("").split(":", -1);
         var attempt =
                 new OidcClient.Attempt(
@@ -141,6 +150,10 @@ public final class OidcResource implements Resource {
         if (callback.issuer().filter(issuer -> !issuer.equals(provider.issuer())).isPresent()) {
             throw refuse(request, "the answer comes from another issuer");
         }
+        // Anyone can send a link with an error, so its text counts only once the state matches.
+        if (callback.error().isPresent()) {
+            throw refuse(request, callback.error().get());
+        }
         return respond(
                         request,
                         provider,
@@ -151,7 +164,8 @@ public final class OidcResource implements Resource {
 
     private HttpResponse beginDevice(String name, HttpRequest request) {
         admit(request);
-        return Responses.json(200, call(require(name), OidcClient::beginDeviceLogin));
+        var provider = require(name);
+        return respond(request, provider, call(provider, OidcClient::beginDeviceLogin), "device");
     }
 
     private HttpResponse pollDevice(String name, HttpRequest request) {
@@ -179,6 +193,7 @@ public final class OidcResource implements Resource {
             OidcClient.Outcome outcome,
             String clientName) {
         return switch (outcome) {
+            case OidcClient.DeviceLogin login -> Responses.json(200, login);
             case OidcClient.Pending(var isTooFast) ->
                     Responses.json(202, Map.of("slowDown", isTooFast));
             case OidcClient.Refused(var cause) -> throw refuse(request, cause);
@@ -233,7 +248,7 @@ public final class OidcResource implements Resource {
                                 Code.ACCOUNT_NOT_FOUND,
                                 "There is no OpenID Connect provider '%s'."
                                         .formatted(FieldReader.toDisplayText(name)),
-                                "The web console's login page lists them."));
+                                "The web console's login page lists them. A directory's users log in with the name USER@DIRECTORY instead."));
     }
 
     private static String required(FieldReader fields, String field) {

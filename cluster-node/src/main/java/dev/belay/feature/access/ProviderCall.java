@@ -1,11 +1,16 @@
 package dev.belay.feature.access;
 
+import static java.util.Objects.requireNonNullElse;
+
 import dev.belay.decision.access.LoginProvider;
 import dev.belay.input.FieldReader;
 import dev.belay.os.Threads;
 import dev.belay.tls.ClientTls;
 import java.io.IOException;
+import java.net.UnknownHostException;
+import java.nio.channels.UnresolvedAddressException;
 import java.security.GeneralSecurityException;
+import java.security.cert.CertPathBuilderException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -43,7 +48,7 @@ final class ProviderCall {
         } catch (ExecutionException e) {
             throw e.getCause() instanceof UnavailableException cause
                     ? cause
-                    : new UnavailableException("ask the server", rootCause(e).toString());
+                    : new UnavailableException("ask the server", describe(e));
         } catch (TimeoutException _) {
             throw new UnavailableException(
                     "connect and get an answer",
@@ -52,6 +57,16 @@ final class ProviderCall {
             Thread.currentThread().interrupt();
             throw new UnavailableException("wait for the server", "interrupted");
         }
+    }
+
+    static String describe(Throwable error) {
+        var cause = rootCause(error);
+        return switch (cause) {
+            case CertPathBuilderException _ ->
+                    "its certificate is not trusted; set caCertificate to that of the authority that issued it";
+            case UnknownHostException _, UnresolvedAddressException _ -> "its host name is unknown";
+            default -> requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
+        };
     }
 
     static Throwable rootCause(Throwable error) {

@@ -195,11 +195,17 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
 
     private static TestResult test(OidcProvider provider) throws ProviderCall.UnavailableException {
         int keys = OidcClient.call(provider, client -> client.keys().size());
+        var clientProblem =
+                OidcClient.call(provider, OidcClient::findClientProblem)
+                        .map(cause ->
+                                "The provider rejects the client ID or secret: %s."
+                                        .formatted(FieldReader.toDisplayText(cause, 200)));
         return new TestResult(
                 provider.issuer(),
-                true,
-                "Belay can read its metadata and %d keys. Only a login tests the client and the groups."
-                        .formatted(keys),
+                clientProblem.isEmpty(),
+                clientProblem.orElse(
+                        "Belay can read its metadata and %d keys. Only a login tests the redirect URI, scopes and groups."
+                                .formatted(keys)),
                 List.of());
     }
 
@@ -219,7 +225,7 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                             permissions.isPresent(),
                             permissions
                                     .map(granted ->
-                                            "The user gets the role %s."
+                                            "The user gets the role %s. Only a login shows whether the account is enabled."
                                                     .formatted(granted.describe()))
                                     .orElse("None of the user's groups has a role."),
                             groups);

@@ -7,8 +7,10 @@ import static dev.belay.feature.activity.Activity.Subject.VM;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.access.AccessEvent;
+import dev.belay.decision.access.Directory;
 import dev.belay.decision.access.LoginProvider;
 import dev.belay.decision.access.LoginProviders;
+import dev.belay.decision.access.OidcProvider;
 import dev.belay.decision.access.SecondFactors;
 import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.backup.BackupJobs;
@@ -74,9 +76,10 @@ final class ClusterActivities {
                             commit.toActivity(
                                     ACCOUNT,
                                     "",
-                                    "Set login provider %s: %s"
+                                    "Set login provider %s at %s: %s"
                                             .formatted(
                                                     provider.name(),
+                                                    addressOf(provider),
                                                     provider.groups().stream()
                                                             .map(entry ->
                                                                     entry.permissions().describe()
@@ -118,6 +121,13 @@ final class ClusterActivities {
             case BackupJobs.Event jobEvent ->
                     describe(jobEvent, commit).map(text -> commit.toActivity(CLUSTER, "", text));
             default -> describeSetting(event).map(text -> commit.toActivity(CLUSTER, "", text));
+        };
+    }
+
+    private static String addressOf(LoginProvider provider) {
+        return switch (provider) {
+            case Directory directory -> String.join(", ", directory.servers());
+            case OidcProvider oidc -> oidc.issuer();
         };
     }
 

@@ -79,7 +79,8 @@ class LocalAccountsTest {
                                 "12345678",
                                 "a".repeat(200),
                                 "carolina1",
-                                "belay2027"))
+                                "belay2027",
+                                "Winter2026!"))
                 .allMatch(password -> CommonPasswords.contains(password, "carolina"));
         assertThat(
                         List.of(
@@ -87,6 +88,7 @@ class LocalAccountsTest {
                                 "battery staple",
                                 "a third one",
                                 "kV8#tq2L",
+                                "kV8tq2#!",
                                 "Äpfel mögen Regen"))
                 .noneMatch(password -> CommonPasswords.contains(password, "carolina"));
         var invitation = LoginClient.invite(node, "eve", Role.VIEWER);
