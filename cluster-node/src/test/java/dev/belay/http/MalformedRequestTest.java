@@ -48,7 +48,7 @@ class MalformedRequestTest {
                 "application/yaml | 'name: [' | valid YAML",
                 "application/yaml | '# nothing' | no data",
                 "application/yaml | '{name: a, name: b}' | duplicate field 'name'",
-                "application/yaml | '{name: !secret web}' | !secret",
+                "application/yaml | '{name: !secret web}' | unsupported tag",
                 "application/yaml | '&a {name: *a}' | too deep",
                 "application/yaml | '[]' | no VMs",
             })
