@@ -71,8 +71,9 @@ final class Planner {
                     errors.add(
                             definition.locationOf("name")
                                     + ": "
-                                    + String.valueOf(e.getMessage())
-                                            .replace(" Nothing was changed.", ""));
+                                    + (e.getMessage() + " " + e.hint())
+                                            .replace(" Nothing was changed.", "")
+                                            .strip());
                 }
             }
             onChecked.run();
