@@ -68,7 +68,24 @@ class CapacityPolicyTest {
         assertThat(cluster.belay("apply --dry-run --override-capacity -f " + file))
                 .contains("create VM d");
 
-        cluster.belay("vm start --override-capacity " + names.get(statuses.indexOf(409)));
+        var refused = names.get(statuses.indexOf(409));
+        var backups = Files.createDirectory(directory.resolve("backups"));
+        cluster.belay("vm backup %s --to %s".formatted(refused, backups));
+        String restore;
+        try (var entries = Files.list(backups)) {
+            restore =
+                    "vm restore --as e "
+                            + entries.filter(entry -> Files.exists(entry.resolve("vm.json")))
+                                    .findFirst()
+                                    .orElseThrow();
+        }
+        assertThatThrownBy(() -> cluster.belay(restore))
+                .hasMessageContaining("--override-capacity");
+        cluster.belay(restore + " --override-capacity");
+        cluster.awaitRunning("e");
+        cluster.deleteVm("e");
+
+        cluster.belay("vm start --override-capacity " + refused);
         assertThat(cluster.belay("cluster capacity")).contains("would stay down");
         for (var name : names) {
             cluster.awaitField(name, "secondary", "alpha|bravo");

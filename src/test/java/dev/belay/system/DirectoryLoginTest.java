@@ -42,18 +42,7 @@ class DirectoryLoginTest {
         lab = LAB.lab();
         new ClusterDriver(lab).finishUpdate();
         controller = new LabHost(lab, directory, "domain-controller.sh", "BELAY_SAMBA", 636);
-        adminToken =
-                LoginLab.send(
-                                lab,
-                                "POST",
-                                "/session",
-                                "",
-                                Map.of(
-                                        "invitation",
-                                        LoginLab.inviteFirstUser(lab, "alpha"),
-                                        "password",
-                                        "correct horse"))
-                        .token();
+        adminToken = LoginLab.logInFirstAdmin(lab);
     }
 
     @AfterAll

@@ -42,6 +42,12 @@ final class LoginLab {
         return Mappers.PLAIN.readTree(answer).required("word").asText();
     }
 
+    /** Creates the admin ada with the password "correct horse", and returns a session token. */
+    static String logInFirstAdmin(Lab lab) throws IOException {
+        var body = Map.of("invitation", inviteFirstUser(lab, "alpha"), "password", "correct horse");
+        return send(lab, "POST", "/session", "", body).token();
+    }
+
     static void redeem(Browser browser, String invitation, String password) {
         browser.click("Use an invitation code");
         browser.fill("invitation", invitation);

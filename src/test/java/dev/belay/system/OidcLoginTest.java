@@ -52,18 +52,7 @@ class OidcLoginTest {
                 "--cacert",
                 directory.resolve("cert.pem").toString(),
                 issuer + "/.well-known/openid-configuration");
-        adminToken =
-                LoginLab.send(
-                                lab,
-                                "POST",
-                                "/session",
-                                "",
-                                Map.of(
-                                        "invitation",
-                                        LoginLab.inviteFirstUser(lab, "alpha"),
-                                        "password",
-                                        "correct horse"))
-                        .token();
+        adminToken = LoginLab.logInFirstAdmin(lab);
     }
 
     @AfterAll

@@ -4,6 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.Singleton;
+import java.time.Duration;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -16,6 +17,8 @@ public record ApiContext(
         ApiLimits limits,
         Endpoint endpoint,
         TaskRegistry tasks) {
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
+
     public ReplyAwaiter replyAwaiter() {
         return new ReplyAwaiter(limits.requestTimeout());
     }
@@ -51,5 +54,16 @@ public record ApiContext(
                                 input,
                                 Optional.of(Caller.of(request).auditRecord(input))),
                         ReplyAwaiter.asConflict("Nothing was changed."));
+    }
+
+    /**
+     * Like {@link #submit}, but also waits briefly for this node's copy of the state, which answers
+     * the caller's next request.
+     */
+    public <I, S> S submitAndCatchUp(
+            HttpRequest request, String description, Singleton<I, ?, S> singleton, I input) {
+        var stored = submit(request, description, singleton, input);
+        HandlerGroup.pollUntil(CATCH_UP_TIMEOUT, () -> state(singleton).equals(stored));
+        return stored;
     }
 }

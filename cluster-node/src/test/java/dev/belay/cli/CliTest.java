@@ -1036,6 +1036,10 @@ class CliTest {
                         "\"tags\":[\"a\",\"b\"]",
                         "<b>x",
                         "\"apart\":\"web\"");
+        assertThat(belay("alert ls")).as(this::err).isZero();
+        assertThat(belay("provider ls")).as(this::err).isZero();
+        assertThat(belay("provider rm sso")).isEqualTo(1);
+        assertThat(err()).contains("no login provider 'sso'");
         assertThat(belay("node list")).isZero();
         assertThat(out()).contains("alpha");
         assertThat(belay("vm revert db one")).isEqualTo(1);

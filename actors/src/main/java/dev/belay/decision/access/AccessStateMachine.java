@@ -47,9 +47,15 @@ public final class AccessStateMachine {
     /** Audit records use these names for callers that have no account. */
     private static final Set<String> RESERVED_NAMES = Set.of("root", "somebody", "token-file");
 
-    private static final String METRICS_IS_FOR_TOKENS = "The metrics role is only for API tokens";
-
     private AccessStateMachine() {}
+
+    /** Returns why an account, a login provider or an alert channel cannot have this name. */
+    public static Optional<String> findNameError(String name) {
+        return NAME_PATTERN.matcher(name).matches()
+                ? Optional.empty()
+                : Optional.of(
+                        "expected 1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter");
+    }
 
     public static Decision<AccessEvent, Void> decide(
             Accounts accounts, Instant at, AccessInput input) {
@@ -64,8 +70,8 @@ public final class AccessStateMachine {
                             Reason.UNSUPPORTED,
                             "This user's role follows from the login provider's groups");
             case AccessInput.AddUser(_, var permissions, _)
-                    when permissions.role() == Role.METRICS ->
-                    rejected(Reason.UNSUPPORTED, METRICS_IS_FOR_TOKENS);
+                    when permissions.problemForUser().isPresent() ->
+                    rejected(Reason.UNSUPPORTED, permissions.problemForUser().orElseThrow());
             case AccessInput.AddUser(var name, var permissions, var invitationHash) ->
                     validateNewAccount(
                                     accounts,
@@ -184,10 +190,7 @@ public final class AccessStateMachine {
         if (user.isEmpty()) {
             return rejected(Reason.NOT_FOUND, "No such user: " + change.name());
         }
-        var problem =
-                change.permissions().role() == Role.METRICS
-                        ? Optional.of(METRICS_IS_FOR_TOKENS)
-                        : change.permissions().problem();
+        var problem = change.permissions().problemForUser();
         if (problem.isPresent()) {
             return rejected(Reason.UNSUPPORTED, problem.get());
         }

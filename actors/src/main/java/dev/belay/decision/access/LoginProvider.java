@@ -24,6 +24,18 @@ public sealed interface LoginProvider permits Directory, OidcProvider {
         return userName.contains(SEPARATOR);
     }
 
+    /** Returns whether sessions stay valid when these settings replace the others. */
+    default boolean admitsSameUsersAs(LoginProvider other) {
+        return admissionSettings(this).equals(admissionSettings(other));
+    }
+
+    private static List<Object> admissionSettings(LoginProvider provider) {
+        return switch (provider) {
+            case Directory ldap -> List.of(ldap.groups(), ldap.baseDn(), ldap.userAttribute());
+            case OidcProvider oidc -> List.of(oidc.groups(), oidc.issuer(), oidc.groupsClaim());
+        };
+    }
+
     /** Returns the highest role of a user's groups, for all VMs that these groups give it for. */
     default Optional<Permissions> permissionsOf(Predicate<String> isMemberOf) {
         var granted =

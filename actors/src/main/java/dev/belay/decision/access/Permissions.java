@@ -64,4 +64,11 @@ public record Permissions(Role role, List<String> vms) {
                         "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list")
                 : Optional.empty();
     }
+
+    /** Returns why a user, as opposed to an API token, cannot be given these permissions. */
+    public Optional<String> problemForUser() {
+        return role == Role.METRICS
+                ? Optional.of("The metrics role is only for API tokens")
+                : problem();
+    }
 }

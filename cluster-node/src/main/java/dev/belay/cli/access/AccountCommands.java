@@ -132,7 +132,7 @@ public final class AccountCommands {
                                         "PATCH",
                                         "/users/" + ApiPaths.encode(name),
                                         ApiClient.Content.json(roleOptions.toRequestBody()));
-                printWarnings(session, response.body());
+                session.reportWarnings(response.body());
                 session.printSummary(response, () -> "The role of %s was changed.".formatted(name));
             });
         }
@@ -279,12 +279,8 @@ public final class AccountCommands {
         return connection.run(session -> {
             var response =
                     session.client().sendWithoutBody("DELETE", pathPrefix + ApiPaths.encode(name));
-            printWarnings(session, response.body());
+            session.reportWarnings(response.body());
             session.printSummary(response, () -> name + " was removed.");
         });
-    }
-
-    private static void printWarnings(Session session, JsonNode body) {
-        body.path("warnings").forEach(warning -> session.report("WARNING: " + warning.asText()));
     }
 }

@@ -6,9 +6,9 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.SettingsFile;
 import dev.belay.input.PlainText;
-import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -38,15 +38,10 @@ public final class ProviderCommand extends ApiCommand {
             })
     int set(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
-            @Option(
-                            names = {"-f", "--file"},
-                            required = true,
-                            paramLabel = "<file>",
-                            description = "Its settings")
-                    Path file) {
+            @Mixin SettingsFile file) {
         return connection.run(session ->
                 session.printSummary(
-                        session.client().send("PUT", path(name), SettingsFile.read(file)),
+                        session.client().send("PUT", path(name), file.read()),
                         () ->
                                 "Provider %1$s was saved. To check it: belay provider test %1$s"
                                         .formatted(name)));

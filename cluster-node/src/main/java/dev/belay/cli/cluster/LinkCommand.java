@@ -41,8 +41,7 @@ final class LinkCommand {
                             description = "Use this link even while the main link works")
                     boolean prefer) {
         return cluster.connection.run(session -> {
-            printWarnings(
-                    session,
+            session.reportWarnings(
                     session.client()
                             .sendWithoutBody(
                                     "POST",
@@ -50,7 +49,8 @@ final class LinkCommand {
                                             + "?prefer="
                                             + prefer
                                             + "&subnet="
-                                            + ApiPaths.encode(subnet)));
+                                            + ApiPaths.encode(subnet))
+                            .body());
             session.report("Saved the link. Probing it …");
             var name = Subnet.parse(subnet).map(Subnet::toString).orElse(subnet);
             var deadline = TimeMark.after(PROBE_TIMEOUT);
@@ -109,14 +109,8 @@ final class LinkCommand {
         print(session, session.client().get(PATH));
     }
 
-    private static void printWarnings(Session session, Response response) {
-        response.body()
-                .path("warnings")
-                .forEach(warning -> session.report("WARNING: " + warning.asText()));
-    }
-
     private static void print(Session session, Response response) {
-        printWarnings(session, response);
+        session.reportWarnings(response.body());
         session.print(response, () -> printTables(session, response.body()));
     }
 

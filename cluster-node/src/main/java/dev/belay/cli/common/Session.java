@@ -1,5 +1,6 @@
 package dev.belay.cli.common;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.job.ProgressLine;
@@ -47,6 +48,11 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
     public void report(String line) {
         err.println(line);
         err.flush();
+    }
+
+    /** Reports the warnings in a response's body on stderr. */
+    public void reportWarnings(JsonNode body) {
+        body.path("warnings").forEach(warning -> report("WARNING: " + warning.asText()));
     }
 
     public void report(Duration elapsed, String line) {

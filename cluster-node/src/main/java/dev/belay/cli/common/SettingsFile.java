@@ -5,14 +5,20 @@ import dev.belay.cli.client.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import picocli.CommandLine.Option;
 
-/** Reads a YAML file that becomes the body of a request. */
+/** The option for a YAML file that becomes the body of a request. */
 public final class SettingsFile {
     private static final int MAX_BYTES = 64 * 1024;
 
-    private SettingsFile() {}
+    @Option(
+            names = {"-f", "--file"},
+            required = true,
+            paramLabel = "<file>",
+            description = "Its settings")
+    private Path file = Path.of("");
 
-    public static ApiClient.Content read(Path file) {
+    public ApiClient.Content read() {
         try (var input = Files.newInputStream(file)) {
             // One more byte lets the node refuse a file that is too large.
             return new ApiClient.Content("application/yaml", input.readNBytes(MAX_BYTES + 1));

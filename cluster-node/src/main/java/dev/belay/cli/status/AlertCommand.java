@@ -6,12 +6,11 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.SettingsFile;
-import java.nio.file.Path;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** Implements {@code belay alert}, which tests alert delivery. */
+/** Implements {@code belay alert}. */
 @Command(name = "alert", description = "Manage and test alert channels.")
 public final class AlertCommand extends ApiCommand {
 
@@ -43,10 +42,6 @@ public final class AlertCommand extends ApiCommand {
         });
     }
 
-    /**
-     * In the API response, "way" is the channel's name and "fault" is the error. For mail, "said"
-     * is the receipt: the recipient and the mail server's reply.
-     */
     @Command(
             description = "Add or replace an alert channel for all nodes.",
             footer = {
@@ -55,15 +50,10 @@ public final class AlertCommand extends ApiCommand {
             })
     int set(
             @Parameters(paramLabel = "<name>", description = "Channel name") String name,
-            @Option(
-                            names = {"-f", "--file"},
-                            required = true,
-                            paramLabel = "<file>",
-                            description = "Its settings")
-                    Path file) {
+            @Mixin SettingsFile file) {
         return connection.run(session ->
                 session.printSummary(
-                        session.client().send("PUT", path(name), SettingsFile.read(file)),
+                        session.client().send("PUT", path(name), file.read()),
                         () -> name + " was saved. To try it: belay alert test"));
     }
 
@@ -88,6 +78,10 @@ public final class AlertCommand extends ApiCommand {
         return "/alert-channels/" + ApiPaths.encode(name);
     }
 
+    /**
+     * In the API response, "way" is the channel's name and "fault" is the error. For mail, "said"
+     * is the receipt: the recipient and the mail server's reply.
+     */
     private static String formatResult(JsonNode channel) {
         var error = channel.path("fault").asText();
         // Older Belay versions omit this field.

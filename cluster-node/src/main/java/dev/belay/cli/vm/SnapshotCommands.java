@@ -260,7 +260,7 @@ final class SnapshotCommands {
         private void undoRevert(Session session) throws InterruptedException {
             var response =
                     session.client().sendWithoutBody("DELETE", ApiPaths.vm(vmName) + "/revert");
-            VmOutput.printWarnings(session, response.body());
+            session.reportWarnings(response.body());
             session.printSummary(
                     response,
                     () ->

@@ -166,7 +166,7 @@ final class VmChangeCommand extends VmSubcommand {
                     session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
             if (dryRun) {
                 var lines = ChangeList.linesOfPreview(response.body());
-                VmOutput.printWarnings(session, response.body());
+                session.reportWarnings(response.body());
                 session.printSummary(
                         response,
                         () -> lines.isEmpty() ? "Nothing would change." : String.join("\n", lines));

@@ -155,7 +155,7 @@ public final class VmCommand extends ApiCommand {
                     response.body().isArray()
                             ? response.body().valueStream().toList()
                             : List.of(response.body());
-            vms.forEach(vm -> VmOutput.printWarnings(session, vm));
+            vms.forEach(vm -> session.reportWarnings(vm));
             if (!response.body().isArray()) {
                 VmOutput.printStatus(
                         session,
@@ -262,7 +262,7 @@ public final class VmCommand extends ApiCommand {
                             .sendWithoutBody(
                                     "POST",
                                     ApiPaths.vm(name) + "/rename?to=" + ApiPaths.encode(newName));
-            VmOutput.printWarnings(session, response.body());
+            session.reportWarnings(response.body());
             VmOutput.printStatus(session, response);
         });
     }
@@ -324,7 +324,7 @@ public final class VmCommand extends ApiCommand {
                                         .sendWithoutBody(
                                                 "POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
                         (name, response) -> {
-                            VmOutput.printWarnings(session, response.body());
+                            session.reportWarnings(response.body());
                             VmOutput.printStatus(
                                     session, waitOptions.awaitStopped(session, name, response));
                         }));
@@ -456,7 +456,7 @@ public final class VmCommand extends ApiCommand {
         var body = ApiClient.MAPPER.createObjectNode().put("image", file);
         return connection.run(session -> {
             var response = session.client().send("PUT", drivePath(name, drive), Content.json(body));
-            VmOutput.printWarnings(session, response.body());
+            session.reportWarnings(response.body());
             VmOutput.printStatus(session, response);
         });
     }
@@ -504,7 +504,7 @@ public final class VmCommand extends ApiCommand {
             var response =
                     session.client()
                             .sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=" + force);
-            VmOutput.printWarnings(session, response.body());
+            session.reportWarnings(response.body());
             if (isDeleted(response)) {
                 session.printSummary(response, () -> name + ": deleted.");
             } else {

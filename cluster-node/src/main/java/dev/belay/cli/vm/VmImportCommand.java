@@ -92,7 +92,7 @@ final class VmImportCommand extends VmSubcommand {
                     .forEach(line ->
                             (printOnly ? session.err() : session.out()).println(line.asText()));
             session.out().flush();
-            vm.path("warnings").forEach(line -> session.report("WARNING: " + line.asText()));
+            session.reportWarnings(vm);
             if (printOnly) {
                 session.out().print((vms.size() > 1 ? "---\n" : "") + toYaml(vm.path("file")));
             } else {

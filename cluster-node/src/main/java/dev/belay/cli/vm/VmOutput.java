@@ -73,7 +73,7 @@ final class VmOutput {
 
     /** Prints a VM's status after a change, and what waits for its next start. */
     static void printChanged(Session session, Response response) {
-        printWarnings(session, response.body());
+        session.reportWarnings(response.body());
         printStatus(session, response);
         if (response.body().has("pending")) {
             session.report(
@@ -82,12 +82,6 @@ final class VmOutput {
                                     pendingChanges(response.body()),
                                     response.body().path("name").asText()));
         }
-    }
-
-    static void printWarnings(Session session, JsonNode vm) {
-        vm.path("warnings")
-                .forEach(warning -> session.err().println("WARNING: " + warning.asText()));
-        session.err().flush();
     }
 
     static void printStatus(Session session, Response response) {

@@ -136,7 +136,7 @@ final class VmRestoreCommand extends VmSubcommand {
             response = createVm(session, apiPath, spec);
         }
         session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
-        VmOutput.printWarnings(session, response.body());
+        session.reportWarnings(response.body());
         if (noStart
                 && spec.path("disks").findValuesAsText("image").stream()
                         .anyMatch(image -> image.startsWith("/"))) {

@@ -114,8 +114,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                     FieldReader.toDisplayText(request.getUri().getPathString()));
         }
         // A session may end, or lose its role, while a response is streaming. The attached callback
-        // lets the
-        // handler detect that.
+        // lets the handler detect that.
         return Reauthentication.attachCheck(
                 caller.attachTo(request),
                 () ->

@@ -86,6 +86,6 @@ final class DirectoryLogin {
                 LOG.warn("directory {}, server {}: {}", directory.name(), server, e.getMessage());
             }
         }
-        throw new ProviderCall.UnavailableException("check a password", "no server works");
+        throw new ProviderCall.UnavailableException("check a password", "all servers failed");
     }
 }

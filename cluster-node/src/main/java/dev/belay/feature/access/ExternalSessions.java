@@ -102,7 +102,8 @@ final class ExternalSessions {
                                             Optional.empty()),
                             ReplyAwaiter.asConflict("Log in again."));
         } catch (ProblemException e) {
-            // The user's other sessions have just received the outdated permissions too.
+            // The user's other sessions have just received the same permissions. Without a
+            // confirmation, even after a timeout, these may be outdated.
             submit(name, address, new AccessInput.RemoveUser(name));
             throw e;
         }

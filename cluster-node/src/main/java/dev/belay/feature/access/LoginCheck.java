@@ -38,7 +38,7 @@ final class LoginCheck {
             throw new ProblemException(
                     Code.UNAUTHORIZED,
                     "Incorrect user name or password. Nothing was changed.",
-                    "Try again. A company account needs its @DIRECTORY. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
+                    "Try again. For a company account, enter NAME@DIRECTORY. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
         }
         throttle.onSuccess(name, address);
         return storedHash.orElseThrow();

@@ -123,6 +123,17 @@ final class OidcClient {
         return endpoint;
     }
 
+    /** A failing or overloaded server has not refused anything, so a retry may succeed. */
+    private HTTPResponse send(HTTPRequest request) throws IOException, UnavailableException {
+        var response = transport.send(request);
+        int status = response.getStatusCode();
+        if (status >= HTTPResponse.SC_SERVER_ERROR) {
+            throw new UnavailableException(
+                    "ask the server", "HTTP status %d for %s".formatted(status, request.getURI()));
+        }
+        return response;
+    }
+
     private Scope scope() {
         var scope = new Scope("openid", "profile");
         provider.scopes().forEach(scope::add);
@@ -174,7 +185,7 @@ final class OidcClient {
                                         "device logins"))
                         .scope(scope())
                         .build();
-        var response = DeviceAuthorizationResponse.parse(transport.send(request.toHTTPRequest()));
+        var response = DeviceAuthorizationResponse.parse(send(request.toHTTPRequest()));
         if (!response.indicatesSuccess()) {
             return new Refused(describe(response.toErrorResponse().getErrorObject()));
         }
@@ -203,7 +214,7 @@ final class OidcClient {
                         .map(client -> new TokenRequest.Builder(endpoint, client, grant))
                         .orElseGet(() -> new TokenRequest.Builder(endpoint, clientId(), grant))
                         .build();
-        var response = OIDCTokenResponseParser.parse(transport.send(request.toHTTPRequest()));
+        var response = OIDCTokenResponseParser.parse(send(request.toHTTPRequest()));
         if (response instanceof OIDCTokenResponse tokens) {
             var idToken = tokens.getOIDCTokens().getIDToken();
             return idToken == null

@@ -4,7 +4,6 @@ import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Directory;
 import dev.belay.decision.access.LoginProvider;
 import dev.belay.decision.access.OidcProvider;
-import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
 import dev.belay.input.FieldReader;
 import dev.belay.tls.ClientTls;
@@ -35,11 +34,7 @@ final class ProviderReader {
      * An omitted password or secret keeps the current one, unless it would go to another server.
      */
     static LoginProvider read(String name, Optional<LoginProvider> current, FieldReader fields) {
-        if (!AccessStateMachine.NAME_PATTERN.matcher(name).matches()) {
-            fields.addError(
-                    "name",
-                    "expected 1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter");
-        }
+        AccessStateMachine.findNameError(name).ifPresent(error -> fields.addError("name", error));
         if (fields.isMissingOrEmptyList("groups")) {
             fields.addError("groups", "needs at least one group, or nobody could log in");
         }
@@ -165,10 +160,7 @@ final class ProviderReader {
 
     private static LoginProvider.GroupRole readGroup(FieldReader fields, String group) {
         var entry = new LoginProvider.GroupRole(group, AccessResource.parsePermissions(fields));
-        entry.permissions().problem().ifPresent(problem -> fields.addError("vms", problem));
-        if (entry.permissions().role() == Role.METRICS) {
-            fields.addError("role", "metrics is only for API tokens");
-        }
+        entry.permissions().problemForUser().ifPresent(problem -> fields.addError("role", problem));
         fields.rejectUnknownFields();
         return entry;
     }

@@ -1,5 +1,6 @@
 package dev.belay.feature.access;
 
+import com.nimbusds.oauth2.sdk.GeneralException;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Directory;
@@ -19,7 +20,8 @@ import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
-import java.time.Duration;
+import java.io.IOException;
+import java.text.ParseException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,7 +31,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /providers}. */
 public record ProviderResource(ApiContext api, AccountStore store) implements Resource {
-    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
 
     public record DirectoryView(
             String name,
@@ -115,19 +116,12 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                         (HttpEntity.Strict) request.entity(),
                         "groups, and the settings of a directory or an issuer",
                         fields -> ProviderReader.read(name, current, fields));
-        if (current.filter(old -> whoMayLogIn(old).equals(whoMayLogIn(provider))).isPresent()) {
+        if (current.filter(provider::admitsSameUsersAs).isPresent()) {
             submit(request, new LoginProviders.SetProvider(provider));
         } else {
             submitAndLogOut(request, name, new LoginProviders.SetProvider(provider));
         }
         return Responses.json(200, view(provider));
-    }
-
-    private static List<Object> whoMayLogIn(LoginProvider provider) {
-        return switch (provider) {
-            case Directory ldap -> List.of(ldap.groups(), ldap.baseDn(), ldap.userAttribute());
-            case OidcProvider oidc -> List.of(oidc.groups(), oidc.issuer(), oidc.groupsClaim());
-        };
     }
 
     private HttpResponse remove(String name, HttpRequest request) {
@@ -147,10 +141,7 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
     }
 
     private void submit(HttpRequest request, LoginProviders.Input input) {
-        var stored =
-                api.submit(request, "change a login provider", Singletons.LOGIN_PROVIDERS, input);
-        HandlerGroup.pollUntil(
-                CATCH_UP_TIMEOUT, () -> api.state(Singletons.LOGIN_PROVIDERS).equals(stored));
+        api.submitAndCatchUp(request, "change a login provider", Singletons.LOGIN_PROVIDERS, input);
     }
 
     private void logOutUsers(HttpRequest request, String name) {
@@ -175,7 +166,13 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                             HandlerGroup.mapInParallel(
                                     ldap.servers(),
                                     server -> resultOf(server, () -> test(ldap, server, user)));
-                    case OidcProvider oidc -> List.of(resultOf(oidc.issuer(), () -> test(oidc)));
+                    case OidcProvider oidc ->
+                            List.of(
+                                    resultOf(
+                                            oidc.issuer(),
+                                            () ->
+                                                    OidcClient.call(
+                                                            oidc, client -> test(oidc, client))));
                 });
     }
 
@@ -193,10 +190,14 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
         });
     }
 
-    private static TestResult test(OidcProvider provider) throws ProviderCall.UnavailableException {
-        int keys = OidcClient.call(provider, client -> client.keys().size());
+    private static TestResult test(OidcProvider provider, OidcClient client)
+            throws GeneralException,
+                    IOException,
+                    ParseException,
+                    ProviderCall.UnavailableException {
+        int keys = client.keys().size();
         var clientProblem =
-                OidcClient.call(provider, OidcClient::findClientProblem)
+                client.findClientProblem()
                         .map(cause ->
                                 "The provider rejects the client ID or secret: %s."
                                         .formatted(FieldReader.toDisplayText(cause, 200)));

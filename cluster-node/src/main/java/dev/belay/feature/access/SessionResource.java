@@ -339,7 +339,7 @@ public final class SessionResource implements Resource {
         var caller = Caller.of(request);
         if (!caller.isLocalUser()) {
             throw ProblemException.conflict(
-                    "You are not logged in with a local account, so Belay has no password of yours. Nothing was changed.",
+                    "You are not logged in with a local account, and Belay can change only local passwords. Nothing was changed.",
                     "Log in first. An admin can reset a password: belay user reset <name>");
         }
         var address = Authenticator.remoteHost(request);

@@ -6,7 +6,6 @@ import dev.belay.decision.access.SecondFactors;
 import dev.belay.decision.access.Secret;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -17,7 +16,6 @@ import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import dev.belay.model.FieldError;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +26,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves the routes with which users set up two-factor login, and admins require it. */
 public final class TotpResource implements Resource {
-    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
 
     private final ApiContext api;
     private final AccountStore store;
@@ -128,13 +125,9 @@ public final class TotpResource implements Resource {
         return Responses.json(200, Map.of("totpRequired", factors.required()));
     }
 
-    /** Waits for this node's copy, which decides about the caller's next request. */
     private SecondFactors submit(
             HttpRequest request, String description, SecondFactors.Input input) {
-        var stored = api.submit(request, description, Singletons.SECOND_FACTORS, input);
-        HandlerGroup.pollUntil(
-                CATCH_UP_TIMEOUT, () -> api.state(Singletons.SECOND_FACTORS).equals(stored));
-        return stored;
+        return api.submitAndCatchUp(request, description, Singletons.SECOND_FACTORS, input);
     }
 
     private static Caller requireLocalUser(HttpRequest request) {

@@ -9,14 +9,12 @@ import dev.belay.decision.alert.AlertReceivers.MailReceiver;
 import dev.belay.decision.alert.AlertReceivers.Receiver;
 import dev.belay.decision.alert.AlertReceivers.WebhookReceiver;
 import dev.belay.http.ApiContext;
-import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
-import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -27,7 +25,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 public record AlertChannelResource(ApiContext api) implements Resource {
     private static final int MAX_TEXT_LENGTH = 2000;
     private static final int MAX_PORT = 65_535;
-    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
 
     /** It has only the URL's host, because the rest is secret. */
     public record WebhookView(String name, String host, String format) {}
@@ -92,20 +89,12 @@ public record AlertChannelResource(ApiContext api) implements Resource {
         return Responses.json(200, Map.of("removed", name));
     }
 
-    /** Waits for this node's copy, which a test alert uses. */
     private void submit(HttpRequest request, AlertReceivers.Input input) {
-        var stored =
-                api.submit(request, "change an alert channel", Singletons.ALERT_RECEIVERS, input);
-        HandlerGroup.pollUntil(
-                CATCH_UP_TIMEOUT, () -> api.state(Singletons.ALERT_RECEIVERS).equals(stored));
+        api.submitAndCatchUp(request, "change an alert channel", Singletons.ALERT_RECEIVERS, input);
     }
 
     private Receiver read(String name, FieldReader fields) {
-        if (!AccessStateMachine.NAME_PATTERN.matcher(name).matches()) {
-            fields.addError(
-                    "name",
-                    "expected 1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter");
-        }
+        AccessStateMachine.findNameError(name).ifPresent(error -> fields.addError("name", error));
         if (fields.has("to") || fields.has("server")) {
             return readMail(name, fields);
         }

@@ -37,6 +37,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,9 +61,6 @@ final class AlertService {
     private final BooleanSupplier isLeader;
     private final Clock clock;
     private final DeliveredAlerts deliveredAlerts;
-
-    /** The channels that queue alerts, as opposed to those that only send heartbeats. */
-    private final List<AlertOutbox> outboxes = new CopyOnWriteArrayList<>();
 
     private final List<AlertChannel> channels = new CopyOnWriteArrayList<>();
     private final Function<MailAccount, AlertMailer> mailers;
@@ -137,9 +135,8 @@ final class AlertService {
                                         System::nanoTime))
                         .toList();
         newOutboxes.stream()
-                .filter(outbox -> tracker.trackedIds().contains(outbox.failureConcernId(self)))
+                .filter(outbox -> trackedConcernIds().contains(outbox.failureConcernId(self)))
                 .forEach(AlertOutbox::markFailing);
-        outboxes.addAll(newOutboxes);
         var added = new ArrayList<AlertChannel>(newOutboxes);
         if (transports.webhook().expectsPeriodicStatus()) {
             added.add(
@@ -190,7 +187,6 @@ final class AlertService {
             channels.remove(channel);
             if (channel instanceof AlertOutbox outbox) {
                 undelivered.addAll(outbox.queuedAlerts());
-                outboxes.remove(outbox);
             }
         });
         return undelivered;
@@ -210,11 +206,16 @@ final class AlertService {
         return senders;
     }
 
+    /** Returns the channels that queue alerts, as opposed to those that only send heartbeats. */
+    private Stream<AlertOutbox> outboxes() {
+        return channels.stream().filter(AlertOutbox.class::isInstance).map(AlertOutbox.class::cast);
+    }
+
     List<PeriodicTask> tasks() {
         return List.copyOf(tasks);
     }
 
-    private void evaluate() {
+    void evaluate() {
         if (!isCatchUpWaitOver) {
             // Until this node has read the cluster log, concerns would wrongly appear new or
             // resolved.
@@ -223,8 +224,9 @@ final class AlertService {
         }
         updateStoredChannels();
         if (channels.isEmpty()) {
-            // A channel that is added much later must not hear about old problems.
-            if (!tracker.trackedIds().isEmpty()) {
+            // A channel that is added much later must not hear about old problems. A node that
+            // has not caught up may only be missing the stored channels.
+            if (reader.isCaughtUp() && !trackedConcernIds().isEmpty()) {
                 tracker = AlertTracker.restore(List.of());
                 deliveredAlerts.writeAsync(List.of());
             }
@@ -257,18 +259,19 @@ final class AlertService {
         for (var alert : update.alerts()) {
             LOG.warn("alert: {}", alert.title());
             // Do not send the alert about a channel's failure through that same channel.
-            outboxes.stream()
+            outboxes()
                     .filter(outbox ->
                             alert.isResolution()
                                     || outbox.lastFailure().isEmpty()
                                     || !outbox.failureConcernId(self).equals(alert.concern().id()))
                     .forEach(outbox -> outbox.add(alert));
         }
-        var trackedConcernIds = tracker.trackedIds();
-        outboxes.forEach(outbox ->
-                outbox.suppressOutdated(
-                        trackedConcernIds,
-                        concern -> AlertTracker.isSuperseded(concern, checker::outcome)));
+        var trackedConcernIds = trackedConcernIds();
+        outboxes()
+                .forEach(outbox ->
+                        outbox.suppressOutdated(
+                                trackedConcernIds,
+                                concern -> AlertTracker.isSuperseded(concern, checker::outcome)));
         var undeliveredConcernIds = undeliveredConcernIds();
         deliveredAlerts.writeAsync(
                 tracker.openAlerts().stream()
@@ -287,10 +290,12 @@ final class AlertService {
                                 && channel.failureConcernId(self).equals(concern.id()));
     }
 
+    Set<String> trackedConcernIds() {
+        return tracker.trackedIds();
+    }
+
     Set<String> undeliveredConcernIds() {
-        return outboxes.stream()
-                .flatMap(outbox -> outbox.pendingConcernIds().stream())
-                .collect(toSet());
+        return outboxes().flatMap(outbox -> outbox.pendingConcernIds().stream()).collect(toSet());
     }
 
     /** Returns a concern for each kind of channel whose last delivery attempt failed. */

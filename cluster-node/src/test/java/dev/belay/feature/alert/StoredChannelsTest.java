@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.decision.alert.Alert;
+import dev.belay.decision.status.Concern;
 import dev.belay.http.TestNode;
 import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
@@ -17,6 +19,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
+import java.util.Base64;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
@@ -35,6 +39,21 @@ class StoredChannelsTest {
 
     private TestNode.Response set(String settings) {
         return node.send("PUT", "/api/v1/alert-channels/ops", "application/yaml", settings);
+    }
+
+    /** The fake cluster triggers an alert, because its server beta never joined. */
+    private AlertService newService(Path dataDir) {
+        var minutes = new AtomicLong();
+        InstantSource fastClock = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
+        return new AlertService(
+                node.cluster,
+                new ServerName("alpha"),
+                () -> true,
+                fastClock.withZone(ZoneOffset.UTC),
+                new AlertTransports("", Webhook.NONE, Optional.empty()),
+                account -> new AlertMailer(account, "", () -> ""),
+                "",
+                dataDir);
     }
 
     @Test
@@ -75,19 +94,7 @@ class StoredChannelsTest {
         receiver.start();
         var url = "url: http://127.0.0.1:%d/".formatted(receiver.getAddress().getPort());
         set(url + "wrong");
-        // The fake cluster triggers an alert, because its server beta never joined.
-        var minutes = new AtomicLong();
-        InstantSource fastClock = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
-        var service =
-                new AlertService(
-                        node.cluster,
-                        new ServerName("alpha"),
-                        () -> true,
-                        fastClock.withZone(ZoneOffset.UTC),
-                        new AlertTransports("", Webhook.NONE, Optional.empty()),
-                        account -> new AlertMailer(account, "", () -> ""),
-                        "",
-                        directory.resolve("no-data"));
+        var service = newService(directory.resolve("no-data"));
         service.tasks().forEach(PeriodicTask::start);
         try {
             await().atMost(Duration.ofMinutes(1))
@@ -104,5 +111,44 @@ class StoredChannelsTest {
             service.tasks().forEach(PeriodicTask::close);
             receiver.stop(0);
         }
+    }
+
+    @Test
+    void sendsMailWithTheStoredPassword(@TempDir Path directory) throws Exception {
+        try (var server = new FakeMailServer(Optional.empty())) {
+            set(
+                    "{to: ops@example.org, server: localhost, port: %d, tls: 'off', user: belay, password: secret}"
+                            .formatted(server.port()));
+            var service = newService(directory);
+
+            assertThat(service.sendTestAlert())
+                    .extracting(DeliveryResult::error)
+                    .containsExactly("");
+
+            var credentials =
+                    Base64.getDecoder().decode(server.receivedMails.take().base64Credentials());
+            assertThat(new String(credentials, StandardCharsets.UTF_8)).endsWith("belay\0secret");
+            node.send("DELETE", "/api/v1/alert-channels/ops", "", "");
+            assertThat(service.sendTestAlert()).isEmpty();
+        }
+    }
+
+    @Test
+    void forgetsDeliveredAlertsOnlyWhenItIsCertainThatNoChannelExists(@TempDir Path directory) {
+        var concern = Concern.notice("old", Concern.Kind.ALERTS, "Old problem", "", "");
+        var delivered = new DeliveredAlerts(directory);
+        delivered.writeAsync(List.of(new Alert(Alert.Transition.OPENED, concern, Instant.EPOCH)));
+        await().until(() -> !delivered.read().isEmpty());
+        var service = newService(directory);
+        service.evaluate(); // Ends the wait after startup.
+
+        node.cluster.isPartitioned = true;
+        service.evaluate();
+        assertThat(service.trackedConcernIds()).containsExactly("old");
+
+        node.cluster.isPartitioned = false;
+        service.evaluate();
+        assertThat(service.trackedConcernIds()).isEmpty();
+        await().until(() -> delivered.read().isEmpty());
     }
 }

@@ -1,0 +1,99 @@
+package dev.belay.feature.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
+import dev.belay.decision.access.OidcProvider;
+import dev.belay.tls.SelfSignedCertificate;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Uses a provider whose metadata is fine, but whose other endpoints answer with an error. */
+class FailingOidcProviderTest {
+    private static final String METADATA =
+            """
+            {"issuer": "%1$s", "jwks_uri": "%1$s/keys", "token_endpoint": "%1$s/token",
+             "device_authorization_endpoint": "%1$s/device", "subject_types_supported": ["public"]}
+            """;
+
+    private HttpsServer server;
+    private OidcProvider provider;
+    private volatile int status;
+
+    @BeforeEach
+    void start(@TempDir Path directory) throws IOException {
+        var tls =
+                SelfSignedCertificate.loadOrCreate(
+                        directory, "localhost", "127.0.0.1", Instant.now());
+        server = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.setHttpsConfigurator(new HttpsConfigurator(tls.sslContext()));
+        var issuer = "https://127.0.0.1:" + server.getAddress().getPort();
+        server.createContext(
+                "/.well-known", exchange -> answer(exchange, 200, METADATA.formatted(issuer)));
+        server.createContext(
+                "/", exchange -> answer(exchange, status, "{\"error\": \"access_denied\"}"));
+        server.start();
+        var pem = Files.readString(directory.resolve("endpoint.pem"));
+        provider =
+                new OidcProvider(
+                        "sso",
+                        issuer,
+                        Optional.of(pem),
+                        "belay",
+                        Optional.empty(),
+                        List.of(),
+                        "groups",
+                        List.of());
+    }
+
+    @AfterEach
+    void stop() {
+        server.stop(0);
+    }
+
+    private static void answer(HttpExchange exchange, int status, String json) throws IOException {
+        var body = json.getBytes(StandardCharsets.UTF_8);
+        exchange.getResponseHeaders().add("Content-Type", "application/json");
+        exchange.sendResponseHeaders(status, body.length);
+        try (var output = exchange.getResponseBody()) {
+            output.write(body);
+        }
+    }
+
+    @Test
+    void serverErrorMeansUnavailable() {
+        status = 503;
+        for (var step :
+                List.<OidcClient.Step<?>>of(
+                        OidcClient::findClientProblem,
+                        OidcClient::beginDeviceLogin,
+                        client -> client.pollDeviceLogin("code"))) {
+            assertThatThrownBy(() -> OidcClient.call(provider, step))
+                    .isInstanceOf(ProviderCall.UnavailableException.class)
+                    .hasMessageContaining("HTTP status 503");
+        }
+    }
+
+    @Test
+    void otherErrorRefusesTheLogin() throws ProviderCall.UnavailableException {
+        status = 400;
+        OidcClient.Outcome outcome =
+                OidcClient.call(provider, client -> client.pollDeviceLogin("code"));
+
+        assertThat(outcome).isEqualTo(new OidcClient.Refused("access_denied"));
+    }
+}
