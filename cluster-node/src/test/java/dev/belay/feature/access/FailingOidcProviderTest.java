@@ -24,12 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Uses a provider whose metadata is fine, but whose other endpoints answer with an error. */
 class FailingOidcProviderTest {
-    private static final String METADATA =
-            """
-            {"issuer": "%1$s", "jwks_uri": "%1$s/keys", "token_endpoint": "%1$s/token",
-             "device_authorization_endpoint": "%1$s/device", "subject_types_supported": ["public"]}
-            """;
-
     private HttpsServer server;
     private OidcProvider provider;
     private volatile int status;
@@ -42,8 +36,13 @@ class FailingOidcProviderTest {
         server = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setHttpsConfigurator(new HttpsConfigurator(tls.sslContext()));
         var issuer = "https://127.0.0.1:" + server.getAddress().getPort();
-        server.createContext(
-                "/.well-known", exchange -> answer(exchange, 200, METADATA.formatted(issuer)));
+        var metadata =
+                """
+                {"issuer": "%1$s", "jwks_uri": "%1$s/keys", "token_endpoint": "%1$s/token",
+                 "device_authorization_endpoint": "%1$s/device", "subject_types_supported": ["public"]}
+                """
+                        .formatted(issuer);
+        server.createContext("/.well-known", exchange -> answer(exchange, 200, metadata));
         server.createContext(
                 "/", exchange -> answer(exchange, status, "{\"error\": \"access_denied\"}"));
         server.start();
