@@ -68,9 +68,10 @@ class CapacityPolicyTest {
         assertThat(cluster.belay("apply --dry-run --override-capacity -f " + file))
                 .contains("create VM d");
 
-        var refused = names.get(statuses.indexOf(409));
+        var started = names.get(statuses.indexOf(202));
+        cluster.awaitRunning(started);
         var backups = Files.createDirectory(directory.resolve("backups"));
-        cluster.belay("vm backup %s --to %s".formatted(refused, backups));
+        cluster.belay("vm backup %s --to %s".formatted(started, backups));
         String restore;
         try (var entries = Files.list(backups)) {
             restore =
@@ -85,7 +86,7 @@ class CapacityPolicyTest {
         cluster.awaitRunning("e");
         cluster.deleteVm("e");
 
-        cluster.belay("vm start --override-capacity " + refused);
+        cluster.belay("vm start --override-capacity " + names.get(statuses.indexOf(409)));
         assertThat(cluster.belay("cluster capacity")).contains("would stay down");
         for (var name : names) {
             cluster.awaitField(name, "secondary", "alpha|bravo");
