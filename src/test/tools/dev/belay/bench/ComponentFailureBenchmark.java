@@ -74,7 +74,7 @@ final class ComponentFailureBenchmark {
             try (writer;
                     var client = new SteadyClient(testbed.guestAddress())) {
                 for (int run = 1; run <= plan.runs(); run++) {
-                    awaitMirror(testbed);
+                    testbed.awaitMirror();
                     var server =
                             scenario.onPrimary
                                     ? testbed.primaryServer()
@@ -85,6 +85,10 @@ final class ComponentFailureBenchmark {
                     LockstepTestbed.await(
                             "the VM to stop using the degraded server",
                             () -> hasLeftServer(testbed, server));
+                    // The write that the fault has delayed may still be waiting.
+                    long acknowledged = writer.acknowledgedCount();
+                    LockstepTestbed.await(
+                            "further writes", () -> writer.acknowledgedCount() > acknowledged + 1);
                     maxWriteLatencies.add(writer.maxLatencyMillis());
                     maxReplyLatencies.add(client.awaitMoreReplies().longestWait().toNanos() / 1e6);
                     plan.progress()
@@ -136,7 +140,7 @@ final class ComponentFailureBenchmark {
     /** Compares the write latency of a mirrored and an unmirrored VM in the same cluster. */
     static List<Metric> measureMirroringOverhead(Benchmark.Plan plan) {
         try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
-            awaitMirror(testbed);
+            testbed.awaitMirror();
             var mirroredLatencies = measureWriteLatencies(testbed.guestAddress());
             var unmirroredVm =
                     TestVm.of("plain")
@@ -161,14 +165,6 @@ final class ComponentFailureBenchmark {
             LockstepTestbed.await("lines", () -> writer.latenciesMillis().size() >= WRITE_COUNT);
             return writer.latenciesMillis();
         }
-    }
-
-    private static void awaitMirror(LockstepTestbed testbed) {
-        LockstepTestbed.await(
-                "the disk to be mirrored",
-                () ->
-                        testbed.vmJson().path("state").asText().equals("Running")
-                                && testbed.vmJson().path("secondary").isTextual());
     }
 
     private static boolean hasLeftServer(LockstepTestbed testbed, String server) {

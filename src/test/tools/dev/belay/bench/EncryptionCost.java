@@ -113,8 +113,7 @@ final class EncryptionCost {
     }
 
     private void awaitMirror() {
-        LockstepTestbed.await(
-                "the disk to be mirrored", () -> testbed.vmJson().path("secondary").isTextual());
+        testbed.awaitMirror();
         RestartTestbed.sleep(SETTLE_TIME);
     }
 

@@ -98,6 +98,20 @@ final class LockstepTestbed implements AutoCloseable {
                 .pid();
     }
 
+    /**
+     * Reads the VM once, because it is also running before its sync, and has a secondary during it.
+     */
+    private boolean isMirrored() {
+        var vm = vmJson();
+        return vm.path("current").asBoolean()
+                && vm.path("state").asText().equals("Running")
+                && vm.path("secondary").isTextual();
+    }
+
+    void awaitMirror() {
+        await("the disk to be mirrored", this::isMirrored);
+    }
+
     boolean isInLockstep() {
         return vmJson().path("state").asText().equals("Lockstep");
     }
@@ -166,10 +180,7 @@ final class LockstepTestbed implements AutoCloseable {
         setProtectionLevel("restart");
         await(
                 "the VM to leave lockstep and mirror its disk",
-                () ->
-                        vmJson().path("state").asText().equals("Running")
-                                && vmJson().path("secondary").isTextual()
-                                && lab.qemuProcesses(RestartTestbed.VM_NAME).size() == 1);
+                () -> isMirrored() && lab.qemuProcesses(RestartTestbed.VM_NAME).size() == 1);
     }
 
     /** Leaves lockstep and power-cycles the guest, so that it rereads its disk. */
