@@ -1037,6 +1037,8 @@ class CliTest {
                         "<b>x",
                         "\"apart\":\"web\"");
         assertThat(belay("alert ls")).as(this::err).isZero();
+        assertThat(belay("alert rm ops")).isEqualTo(1);
+        assertThat(err()).contains("no such alert channel");
         assertThat(belay("provider ls")).as(this::err).isZero();
         assertThat(belay("provider rm sso")).isEqualTo(1);
         assertThat(err()).contains("no login provider 'sso'");

@@ -49,7 +49,7 @@ public final class AccessStateMachine {
 
     private AccessStateMachine() {}
 
-    /** Returns why an account, a login provider or an alert channel cannot have this name. */
+    /** Applies the rule for account names to a login provider or an alert channel. */
     public static Optional<String> findNameError(String name) {
         return NAME_PATTERN.matcher(name).matches()
                 ? Optional.empty()
@@ -69,14 +69,11 @@ public final class AccessStateMachine {
                     rejected(
                             Reason.UNSUPPORTED,
                             "This user's role follows from the login provider's groups");
-            case AccessInput.AddUser(_, var permissions, _)
-                    when permissions.problemForUser().isPresent() ->
-                    rejected(Reason.UNSUPPORTED, permissions.problemForUser().orElseThrow());
             case AccessInput.AddUser(var name, var permissions, var invitationHash) ->
                     validateNewAccount(
                                     accounts,
                                     name,
-                                    permissions,
+                                    permissions.problemForUser(),
                                     (int)
                                             accounts.users().stream()
                                                     .filter(user ->
@@ -233,7 +230,10 @@ public final class AccessStateMachine {
                             .formatted(MAX_TOKEN_LIFETIME.toDays()));
         }
         return validateNewAccount(
-                        accounts, request.name(), request.permissions(), accounts.tokens().size())
+                        accounts,
+                        request.name(),
+                        request.permissions().problem(),
+                        accounts.tokens().size())
                 .<Decision<AccessEvent, Void>>map(rejection -> rejection)
                 .orElseGet(() ->
                         accepted(
@@ -253,7 +253,7 @@ public final class AccessStateMachine {
     }
 
     private static Optional<Rejected<AccessEvent, Void>> validateNewAccount(
-            Accounts accounts, String name, Permissions permissions, int accountCount) {
+            Accounts accounts, String name, Optional<String> permissionsProblem, int accountCount) {
         if (!NAME_PATTERN.matcher(name).matches() || RESERVED_NAMES.contains(name)) {
             return Optional.of(
                     unsupported(
@@ -261,8 +261,8 @@ public final class AccessStateMachine {
                                     ? "The name %s is reserved".formatted(name)
                                     : "Names must be 1 to 40 characters (a-z, 0-9, '.' and '-') and start with a letter"));
         }
-        if (permissions.problem().isPresent()) {
-            return permissions.problem().map(reason -> unsupported(reason));
+        if (permissionsProblem.isPresent()) {
+            return permissionsProblem.map(reason -> unsupported(reason));
         }
         // A user who never set a password may be added again, which issues a new invitation.
         boolean hasPassword = accounts.user(name).flatMap(User::passwordHash).isPresent();

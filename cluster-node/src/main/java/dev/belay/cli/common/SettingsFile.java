@@ -15,7 +15,7 @@ public final class SettingsFile {
             names = {"-f", "--file"},
             required = true,
             paramLabel = "<file>",
-            description = "Its settings")
+            description = "YAML file with the settings")
     private Path file = Path.of("");
 
     public ApiClient.Content read() {

@@ -93,7 +93,7 @@ final class OidcClient {
     }
 
     private OidcClient(OidcProvider provider)
-            throws GeneralSecurityException, GeneralException, IOException {
+            throws GeneralSecurityException, GeneralException, IOException, UnavailableException {
         this.provider = provider;
         transport = new OidcTransport(ProviderCall.tlsOf(provider));
         var url = OIDCProviderMetadata.resolveURL(new Issuer(provider.issuer()));
@@ -121,17 +121,6 @@ final class OidcClient {
                     "use the provider", "it has no HTTPS address for " + purpose);
         }
         return endpoint;
-    }
-
-    /** A failing or overloaded server has not refused anything, so a retry may succeed. */
-    private HTTPResponse send(HTTPRequest request) throws IOException, UnavailableException {
-        var response = transport.send(request);
-        int status = response.getStatusCode();
-        if (status >= HTTPResponse.SC_SERVER_ERROR) {
-            throw new UnavailableException(
-                    "ask the server", "HTTP status %d for %s".formatted(status, request.getURI()));
-        }
-        return response;
     }
 
     private Scope scope() {
@@ -185,7 +174,7 @@ final class OidcClient {
                                         "device logins"))
                         .scope(scope())
                         .build();
-        var response = DeviceAuthorizationResponse.parse(send(request.toHTTPRequest()));
+        var response = DeviceAuthorizationResponse.parse(transport.send(request.toHTTPRequest()));
         if (!response.indicatesSuccess()) {
             return new Refused(describe(response.toErrorResponse().getErrorObject()));
         }
@@ -214,7 +203,7 @@ final class OidcClient {
                         .map(client -> new TokenRequest.Builder(endpoint, client, grant))
                         .orElseGet(() -> new TokenRequest.Builder(endpoint, clientId(), grant))
                         .build();
-        var response = OIDCTokenResponseParser.parse(send(request.toHTTPRequest()));
+        var response = OIDCTokenResponseParser.parse(transport.send(request.toHTTPRequest()));
         if (response instanceof OIDCTokenResponse tokens) {
             var idToken = tokens.getOIDCTokens().getIDToken();
             return idToken == null
@@ -229,8 +218,16 @@ final class OidcClient {
         };
     }
 
+    /** What can be checked without a user. */
+    record Check(int keyCount, Optional<String> clientProblem) {}
+
+    static Check check(OidcProvider provider) throws UnavailableException {
+        return call(
+                provider, client -> new Check(client.keys().size(), client.findClientProblem()));
+    }
+
     /** Redeems an invalid code, because a provider checks the client before the code. */
-    Optional<String> findClientProblem()
+    private Optional<String> findClientProblem()
             throws GeneralException, IOException, ParseException, UnavailableException {
         var attempt = new Attempt(Secrets.newToken(), URI.create("https://localhost/"));
         return redeem(attempt, "belay-test") instanceof Refused(var cause)

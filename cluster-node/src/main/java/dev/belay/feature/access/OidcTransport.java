@@ -2,6 +2,7 @@ package dev.belay.feature.access;
 
 import com.nimbusds.oauth2.sdk.http.HTTPResponse;
 import com.nimbusds.oauth2.sdk.http.ReadOnlyHTTPRequest;
+import dev.belay.feature.access.ProviderCall.UnavailableException;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -18,8 +19,9 @@ import javax.net.ssl.SSLContext;
  */
 record OidcTransport(SSLContext tls) {
     private static final int MAX_ANSWER_BYTES = 256 * 1024;
+    private static final int TOO_MANY_REQUESTS = 429;
 
-    HTTPResponse send(ReadOnlyHTTPRequest request) throws IOException {
+    HTTPResponse send(ReadOnlyHTTPRequest request) throws IOException, UnavailableException {
         var body =
                 Optional.ofNullable(request.getBody())
                         .map(HttpRequest.BodyPublishers::ofString)
@@ -40,7 +42,14 @@ record OidcTransport(SSLContext tls) {
                                     HttpResponse.BodyHandlers.limiting(
                                             HttpResponse.BodyHandlers.ofString(), MAX_ANSWER_BYTES))
                             .get(ProviderCall.STEP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-            var response = new HTTPResponse(answer.statusCode());
+            int status = answer.statusCode();
+            // A failing or overloaded server has not refused anything, so a retry may succeed.
+            if (status >= HTTPResponse.SC_SERVER_ERROR || status == TOO_MANY_REQUESTS) {
+                throw new UnavailableException(
+                        "ask the server",
+                        "HTTP status %d for %s".formatted(status, request.getURI()));
+            }
+            var response = new HTTPResponse(status);
             answer.headers()
                     .map()
                     .forEach((name, values) ->

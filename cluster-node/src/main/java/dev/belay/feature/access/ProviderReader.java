@@ -4,6 +4,7 @@ import dev.belay.decision.access.AccessStateMachine;
 import dev.belay.decision.access.Directory;
 import dev.belay.decision.access.LoginProvider;
 import dev.belay.decision.access.OidcProvider;
+import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
 import dev.belay.input.FieldReader;
 import dev.belay.tls.ClientTls;
@@ -160,7 +161,8 @@ final class ProviderReader {
 
     private static LoginProvider.GroupRole readGroup(FieldReader fields, String group) {
         var entry = new LoginProvider.GroupRole(group, AccessResource.parsePermissions(fields));
-        entry.permissions().problemForUser().ifPresent(problem -> fields.addError("role", problem));
+        var field = entry.permissions().role() == Role.METRICS ? "role" : "vms";
+        entry.permissions().problemForUser().ifPresent(problem -> fields.addError(field, problem));
         fields.rejectUnknownFields();
         return entry;
     }

@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import com.nimbusds.oauth2.sdk.GeneralException;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Directory;
@@ -20,8 +19,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
-import java.io.IOException;
-import java.text.ParseException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -166,13 +163,7 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                             HandlerGroup.mapInParallel(
                                     ldap.servers(),
                                     server -> resultOf(server, () -> test(ldap, server, user)));
-                    case OidcProvider oidc ->
-                            List.of(
-                                    resultOf(
-                                            oidc.issuer(),
-                                            () ->
-                                                    OidcClient.call(
-                                                            oidc, client -> test(oidc, client))));
+                    case OidcProvider oidc -> List.of(resultOf(oidc.issuer(), () -> test(oidc)));
                 });
     }
 
@@ -190,14 +181,10 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
         });
     }
 
-    private static TestResult test(OidcProvider provider, OidcClient client)
-            throws GeneralException,
-                    IOException,
-                    ParseException,
-                    ProviderCall.UnavailableException {
-        int keys = client.keys().size();
+    private static TestResult test(OidcProvider provider) throws ProviderCall.UnavailableException {
+        var check = OidcClient.check(provider);
         var clientProblem =
-                client.findClientProblem()
+                check.clientProblem()
                         .map(cause ->
                                 "The provider rejects the client ID or secret: %s."
                                         .formatted(FieldReader.toDisplayText(cause, 200)));
@@ -206,7 +193,7 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                 clientProblem.isEmpty(),
                 clientProblem.orElse(
                         "Belay can read its metadata and %d keys. Only a login tests the redirect URI, scopes and groups."
-                                .formatted(keys)),
+                                .formatted(check.keyCount())),
                 List.of());
     }
 

@@ -2,6 +2,8 @@ package dev.belay.cli.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
 import dev.belay.cli.CliCommands;
 import dev.belay.http.TestNode;
 import dev.belay.tls.SelfSignedCertificate;
@@ -9,6 +11,8 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -20,6 +24,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -182,6 +187,47 @@ class LoginTest {
                             .replace(certificate.fingerprint().toString(), "other"));
             assertThat(runCli("correct horse\n", "login", address, "--user", "ada")).isEqualTo(1);
             assertThat(output.toString()).contains("certificate has changed", "--fingerprint");
+        }
+    }
+
+    @Test
+    void deviceLoginOutlastsUnavailableProvider() throws IOException {
+        var polls = new AtomicInteger();
+        var mock = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        mock.createContext(
+                "/api/v1/device-logins/sso",
+                exchange -> {
+                    if (exchange.getRequestMethod().equals("POST")) {
+                        answer(exchange, 200, "{\"deviceCode\": \"x\", \"expiresInSeconds\": 200}");
+                    } else if (polls.incrementAndGet() == 1) {
+                        answer(
+                                exchange,
+                                503,
+                                "{\"type\": \"urn:belay:problem:provider-unavailable\"}");
+                    } else {
+                        exchange.getResponseHeaders().add("Set-Cookie", "session=secret");
+                        answer(exchange, 200, "{\"name\": \"ada@sso\"}");
+                    }
+                });
+        mock.start();
+        try {
+            var address = "127.0.0.1:" + mock.getAddress().getPort();
+
+            assertThat(runCli("", "login", address, "--provider", "sso"))
+                    .as(output::toString)
+                    .isZero();
+            assertThat(polls).hasValue(2);
+            assertThat(home.resolve(".config/belay/logins.json")).content().contains("secret");
+        } finally {
+            mock.stop(0);
+        }
+    }
+
+    private static void answer(HttpExchange exchange, int status, String json) throws IOException {
+        var body = json.getBytes(StandardCharsets.UTF_8);
+        exchange.sendResponseHeaders(status, body.length);
+        try (var output = exchange.getResponseBody()) {
+            output.write(body);
         }
     }
 

@@ -21,11 +21,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Uses a provider whose metadata is fine, but whose other endpoints answer with an error. */
+/** Uses a provider whose endpoints answer with an error. */
 class FailingOidcProviderTest {
     private HttpsServer server;
     private OidcProvider provider;
+    private volatile int metadataStatus = 200;
     private volatile int status;
 
     @BeforeEach
@@ -42,7 +45,8 @@ class FailingOidcProviderTest {
                  "device_authorization_endpoint": "%1$s/device", "subject_types_supported": ["public"]}
                 """
                         .formatted(issuer);
-        server.createContext("/.well-known", exchange -> answer(exchange, 200, metadata));
+        server.createContext(
+                "/.well-known", exchange -> answer(exchange, metadataStatus, metadata));
         server.createContext(
                 "/", exchange -> answer(exchange, status, "{\"error\": \"access_denied\"}"));
         server.start();
@@ -73,18 +77,31 @@ class FailingOidcProviderTest {
         }
     }
 
-    @Test
-    void serverErrorMeansUnavailable() {
-        status = 503;
+    @ParameterizedTest
+    @ValueSource(ints = {429, 503})
+    void failingOrOverloadedServerIsUnavailable(int errorStatus) {
+        status = errorStatus;
         for (var step :
                 List.<OidcClient.Step<?>>of(
-                        OidcClient::findClientProblem,
+                        OidcClient::keys,
                         OidcClient::beginDeviceLogin,
                         client -> client.pollDeviceLogin("code"))) {
             assertThatThrownBy(() -> OidcClient.call(provider, step))
                     .isInstanceOf(ProviderCall.UnavailableException.class)
-                    .hasMessageContaining("HTTP status 503");
+                    .hasMessageContaining("HTTP status " + errorStatus);
         }
+    }
+
+    @Test
+    void onlyMissingMetadataBlamesTheIssuer() {
+        metadataStatus = 404;
+        assertThatThrownBy(() -> OidcClient.check(provider))
+                .hasMessageContaining("check the issuer");
+
+        metadataStatus = 503;
+        assertThatThrownBy(() -> OidcClient.check(provider))
+                .hasMessageContaining("HTTP status 503")
+                .hasMessageNotContaining("check the issuer");
     }
 
     @Test
