@@ -3,10 +3,14 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -20,10 +24,19 @@ class SlowEvacuationTest {
     @RegisterExtension
     static final LabExtension LAB = new LabExtension("slowevac", options -> options);
 
+    private final Lab lab = LAB.lab();
+    private final ClusterDriver cluster = new ClusterDriver(lab);
+
+    @AfterEach
+    void restoreCluster() {
+        lab.repairAll();
+        lab.nodes().forEach(lab::start);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+        cluster.deleteVm("web");
+    }
+
     @Test
     void shutdownWaitsWhileMigrationProgresses() {
-        var lab = LAB.lab();
-        var cluster = new ClusterDriver(lab);
         var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
         var bootId = guest.bootId().orElseThrow();
         var server = cluster.serverOf("web");
@@ -41,5 +54,42 @@ class SlowEvacuationTest {
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(server));
         cluster.awaitReachable(guest);
         assertThat(guest.bootId()).contains(bootId);
+    }
+
+    @Test
+    void serverActivatedDuringShutdownIsEvacuatedAndAcceptsVmsAfterReboot() throws IOException {
+        var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
+        var bootId = guest.bootId().orElseThrow();
+        var server = cluster.serverOf("web");
+        lab.limitBandwidth(server, 3);
+        lab.post("/api/v1/servers/%s/maintenance".formatted(server));
+        int logLength = Files.readString(lab.logFile(server)).length();
+
+        var shutdown = CompletableFuture.runAsync(() -> lab.shutDown(server));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() ->
+                        Files.readString(lab.logFile(server))
+                                .substring(logLength)
+                                .contains("evacuating VMs"));
+        var operatorMaintenance = maintenanceStart(server);
+        lab.post("/api/v1/servers/%s/activate".formatted(server));
+        await("the shutdown's own maintenance mode")
+                .atMost(Duration.ofSeconds(60))
+                .until(() -> !Set.of("", operatorMaintenance).contains(maintenanceStart(server)));
+        lab.healNetwork(server);
+        shutdown.join();
+        lab.start(server);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.node(server).path("state").asText()).isEqualTo("up"));
+        assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(server));
+        cluster.awaitReachable(guest);
+        assertThat(guest.bootId()).contains(bootId);
+    }
+
+    private String maintenanceStart(String server) {
+        return cluster.node(server).at("/maintenance/since").asText();
     }
 }

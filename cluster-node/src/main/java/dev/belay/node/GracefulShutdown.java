@@ -282,23 +282,25 @@ final class GracefulShutdown {
      * servers.
      */
     private void evacuate() {
-        if (!(serverState() instanceof ServerState.Live live) || isClusterShuttingDown(model)) {
+        if (!(serverState() instanceof ServerState.Live) || isClusterShuttingDown(model)) {
             return;
-        }
-        if (live.maintenance().isEmpty()) {
-            writeMarker();
         }
         var peerStartupDeadline = TimeMark.after(PEER_STARTUP_TIMEOUT);
         for (boolean allowRestart : List.of(false, true)) {
-            if (!tryRequest(new ServerInput.BeginMaintenance(allowRestart))) {
+            if (!beginMaintenance(allowRestart)) {
                 return;
             }
             BooleanSupplier isEvacuationDoneOrStuck =
                     () -> {
+                        var remaining = remainingVms();
+                        if (remaining.isEmpty()) {
+                            // An operator may have activated the server, but it is going down.
+                            var _ = beginMaintenance(allowRestart);
+                        }
                         boolean isAwaitingPeerStartup =
                                 model.view().isAnotherServerInitializing(self)
                                         && !peerStartupDeadline.hasPassed();
-                        return remainingVms()
+                        return remaining
                                 .filter(vms ->
                                         vms.isEmpty()
                                                 || (!isAwaitingPeerStartup
@@ -324,6 +326,15 @@ final class GracefulShutdown {
         }
     }
 
+    /** Leaves no marker for an operator's maintenance mode, which must outlast the reboot. */
+    private boolean beginMaintenance(boolean allowRestart) {
+        if (serverState() instanceof ServerState.Registered server
+                && server.maintenance().isEmpty()) {
+            writeMarker();
+        }
+        return tryRequest(new ServerInput.BeginMaintenance(allowRestart));
+    }
+
     private void awaitRunningMigrations(BooleanSupplier isEvacuationDoneOrStuck) {
         var deadline = TimeMark.after(SystemdStopTimeout.ofThisMachine().extraTime());
         BooleanSupplier isDone =
@@ -343,7 +354,7 @@ final class GracefulShutdown {
 
     /**
      * Returns the VMs that have not been evacuated, or {@code Optional.empty()} if the local model
-     * does not yet show this server in maintenance mode.
+     * does not show this server in maintenance mode.
      */
     private Optional<List<VmEvacuationStatus>> remainingVms() {
         return serverState() instanceof ServerState.Registered registered
