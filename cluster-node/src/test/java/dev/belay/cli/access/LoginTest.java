@@ -1,8 +1,8 @@
 package dev.belay.cli.access;
 
+import static dev.belay.http.MockResponse.sendJson;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.belay.cli.CliCommands;
 import dev.belay.http.TestNode;
@@ -198,15 +198,18 @@ class LoginTest {
                 "/api/v1/device-logins/sso",
                 exchange -> {
                     if (exchange.getRequestMethod().equals("POST")) {
-                        answer(exchange, 200, "{\"deviceCode\": \"x\", \"expiresInSeconds\": 200}");
+                        sendJson(
+                                exchange,
+                                200,
+                                "{\"deviceCode\": \"x\", \"expiresInSeconds\": 200}");
                     } else if (polls.incrementAndGet() == 1) {
-                        answer(
+                        sendJson(
                                 exchange,
                                 503,
                                 "{\"type\": \"urn:belay:problem:provider-unavailable\"}");
                     } else {
                         exchange.getResponseHeaders().add("Set-Cookie", "session=secret");
-                        answer(exchange, 200, "{\"name\": \"ada@sso\"}");
+                        sendJson(exchange, 200, "{\"name\": \"ada@sso\"}");
                     }
                 });
         mock.start();
@@ -220,14 +223,6 @@ class LoginTest {
             assertThat(home.resolve(".config/belay/logins.json")).content().contains("secret");
         } finally {
             mock.stop(0);
-        }
-    }
-
-    private static void answer(HttpExchange exchange, int status, String json) throws IOException {
-        var body = json.getBytes(StandardCharsets.UTF_8);
-        exchange.sendResponseHeaders(status, body.length);
-        try (var output = exchange.getResponseBody()) {
-            output.write(body);
         }
     }
 

@@ -1,9 +1,9 @@
 package dev.belay.feature.access;
 
+import static dev.belay.http.MockResponse.sendJson;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
 import dev.belay.decision.access.OidcProvider;
@@ -11,7 +11,6 @@ import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -46,9 +45,9 @@ class FailingOidcProviderTest {
                 """
                         .formatted(issuer);
         server.createContext(
-                "/.well-known", exchange -> answer(exchange, metadataStatus, metadata));
+                "/.well-known", exchange -> sendJson(exchange, metadataStatus, metadata));
         server.createContext(
-                "/", exchange -> answer(exchange, status, "{\"error\": \"access_denied\"}"));
+                "/", exchange -> sendJson(exchange, status, "{\"error\": \"access_denied\"}"));
         server.start();
         var pem = Files.readString(directory.resolve("endpoint.pem"));
         provider =
@@ -68,15 +67,6 @@ class FailingOidcProviderTest {
         server.stop(0);
     }
 
-    private static void answer(HttpExchange exchange, int status, String json) throws IOException {
-        var body = json.getBytes(StandardCharsets.UTF_8);
-        exchange.getResponseHeaders().add("Content-Type", "application/json");
-        exchange.sendResponseHeaders(status, body.length);
-        try (var output = exchange.getResponseBody()) {
-            output.write(body);
-        }
-    }
-
     @ParameterizedTest
     @ValueSource(ints = {429, 503})
     void failingOrOverloadedServerIsUnavailable(int errorStatus) {
@@ -90,6 +80,16 @@ class FailingOidcProviderTest {
                     .isInstanceOf(ProviderCall.UnavailableException.class)
                     .hasMessageContaining("HTTP status " + errorStatus);
         }
+    }
+
+    @Test
+    void checkFailsIfOnlyTheTokenEndpointIsUnavailable() {
+        status = 503;
+        server.createContext("/keys", exchange -> sendJson(exchange, 200, "{\"keys\": []}"));
+
+        assertThatThrownBy(() -> OidcClient.check(provider))
+                .isInstanceOf(ProviderCall.UnavailableException.class)
+                .hasMessageContainingAll("HTTP status 503", "/token");
     }
 
     @Test
