@@ -32,6 +32,7 @@ class SlowEvacuationTest {
         lab.repairAll();
         lab.nodes().forEach(lab::start);
         lab.awaitReady(ClusterDriver.TIMEOUT);
+        lab.servers().forEach(server -> cluster.postServerAction(server, "/activate"));
         cluster.deleteVm("web");
     }
 
@@ -87,6 +88,25 @@ class SlowEvacuationTest {
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(server));
         cluster.awaitReachable(guest);
         assertThat(guest.bootId()).contains(bootId);
+    }
+
+    @Test
+    void operatorMaintenanceOutlastsReboot() {
+        cluster.createVm("web", TestVm.Disk.EPHEMERAL);
+        var server = cluster.otherServer(cluster.serverOf("web"));
+        cluster.postServerAction(server, "/maintenance");
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> !maintenanceStart(server).isEmpty());
+        var start = maintenanceStart(server);
+
+        lab.shutDown(server);
+        lab.start(server);
+        lab.awaitReady(ClusterDriver.TIMEOUT);
+
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.node(server).path("state").asText())
+                                .isEqualTo("maintenance"));
+        assertThat(maintenanceStart(server)).isEqualTo(start);
     }
 
     private String maintenanceStart(String server) {
