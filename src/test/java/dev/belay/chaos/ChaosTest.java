@@ -65,6 +65,7 @@ class ChaosTest {
                         "seed %d, see %s%n%s",
                         SEED, OUTPUT_DIRECTORY, result.passed() ? "" : timelineBeforeViolation())
                 .isEmpty();
+        assertThat(result.verdict().inconclusiveReasons()).isEmpty();
         assertThat(result.faultCount()).isPositive();
     }
 
