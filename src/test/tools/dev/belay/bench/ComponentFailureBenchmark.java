@@ -88,7 +88,11 @@ final class ComponentFailureBenchmark {
                     // The write that the fault has delayed may still be waiting.
                     long acknowledged = writer.acknowledgedCount();
                     LockstepTestbed.await(
-                            "further writes", () -> writer.acknowledgedCount() > acknowledged + 1);
+                            "further writes",
+                            () ->
+                                    writer.acknowledgedCount() > acknowledged + 1
+                                            || writer.failure().isPresent());
+                    requireConnected(client, writer);
                     maxWriteLatencies.add(writer.maxLatencyMillis());
                     maxReplyLatencies.add(client.awaitMoreReplies().longestWait().toNanos() / 1e6);
                     plan.progress()
@@ -107,12 +111,8 @@ final class ComponentFailureBenchmark {
                     testbed.lab().crashNodeProcess(server);
                     testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
                 }
-                var stats = client.stats();
-                if (stats.failure().isPresent() || writer.failure().isPresent()) {
-                    throw new LabException(
-                            "a client lost its connection: " + stats + writer.failure());
-                }
-                wrongReplies = stats.wrongReplyCount();
+                requireConnected(client, writer);
+                wrongReplies = client.stats().wrongReplyCount();
             }
             testbed.restartGuest();
             diskLineCounts = writer.verify();
@@ -135,6 +135,13 @@ final class ComponentFailureBenchmark {
                         "lines",
                         List.of((double) (diskLineCounts.lost() + diskLineCounts.duplicated())),
                         0));
+    }
+
+    private static void requireConnected(SteadyClient client, DiskWriteClient writer) {
+        var stats = client.stats();
+        if (stats.failure().isPresent() || writer.failure().isPresent()) {
+            throw new LabException("a client lost its connection: " + stats + writer.failure());
+        }
     }
 
     /** Compares the write latency of a mirrored and an unmirrored VM in the same cluster. */
