@@ -63,7 +63,7 @@ class SlowEvacuationTest {
         var bootId = guest.bootId().orElseThrow();
         var server = cluster.serverOf("web");
         lab.limitBandwidth(server, 3);
-        lab.post("/api/v1/servers/%s/maintenance".formatted(server));
+        cluster.postServerAction(server, "/maintenance");
         int logLength = Files.readString(lab.logFile(server)).length();
 
         var shutdown = CompletableFuture.runAsync(() -> lab.shutDown(server));
@@ -73,7 +73,7 @@ class SlowEvacuationTest {
                                 .substring(logLength)
                                 .contains("evacuating VMs"));
         var operatorMaintenance = maintenanceStart(server);
-        lab.post("/api/v1/servers/%s/activate".formatted(server));
+        cluster.postServerAction(server, "/activate");
         await("the shutdown's own maintenance mode")
                 .atMost(Duration.ofSeconds(60))
                 .until(() -> !Set.of("", operatorMaintenance).contains(maintenanceStart(server)));
@@ -82,9 +82,7 @@ class SlowEvacuationTest {
         lab.start(server);
         lab.awaitReady(ClusterDriver.TIMEOUT);
 
-        await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(cluster.node(server).path("state").asText()).isEqualTo("up"));
+        awaitState(server, "up");
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(server));
         cluster.awaitReachable(guest);
         assertThat(guest.bootId()).contains(bootId);
@@ -102,11 +100,14 @@ class SlowEvacuationTest {
         lab.start(server);
         lab.awaitReady(ClusterDriver.TIMEOUT);
 
+        awaitState(server, "maintenance");
+        assertThat(maintenanceStart(server)).isEqualTo(start);
+    }
+
+    private void awaitState(String server, String state) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.node(server).path("state").asText())
-                                .isEqualTo("maintenance"));
-        assertThat(maintenanceStart(server)).isEqualTo(start);
+                        assertThat(cluster.node(server).path("state").asText()).isEqualTo(state));
     }
 
     private String maintenanceStart(String server) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.belay.http.MockResponse;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -64,13 +65,7 @@ class ApiClientTest {
                     .isInstanceOf(TimeoutException.class);
             reservation.close();
             var node = HttpServer.create(address, 0);
-            node.createContext(
-                    "/",
-                    exchange -> {
-                        exchange.sendResponseHeaders(200, 2);
-                        exchange.getResponseBody().write(new byte[] {'[', ']'});
-                        exchange.close();
-                    });
+            node.createContext("/", exchange -> MockResponse.sendJson(exchange, 200, "[]"));
             node.start();
             try {
                 assertThat(response.get(60, TimeUnit.SECONDS).status()).isEqualTo(200);
