@@ -63,8 +63,8 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -75,11 +75,11 @@ class OpenApiTest {
     private static final Pattern OPERATION_IN_DOCS =
             Pattern.compile("`(GET|POST|PUT|PATCH|DELETE) (/[a-z{}./-]*)`");
 
-    private TestNode node;
-    private JsonNode document;
+    private static TestNode node;
+    private static JsonNode document;
 
-    @BeforeEach
-    void fetchDocument() throws IOException {
+    @BeforeAll
+    static void fetchDocument() throws IOException {
         node = new TestNode();
         var response = node.get("/api/v1/openapi.yaml");
         assertThat(response.status()).isEqualTo(200);
@@ -87,8 +87,8 @@ class OpenApiTest {
         document = new YAMLMapper().readTree(response.raw().body());
     }
 
-    @AfterEach
-    void stop() {
+    @AfterAll
+    static void stop() {
         node.close();
     }
 

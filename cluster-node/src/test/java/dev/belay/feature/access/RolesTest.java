@@ -34,6 +34,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.model.RemoteAddress;
 import org.apache.pekko.http.javadsl.model.headers.RawHeader;
+import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -50,7 +51,11 @@ class RolesTest {
     /** An operator whose access is limited to VMs that match {@code web*}. */
     private static final String SCOPED_OPERATOR = "web-operator";
 
+    private static final Endpoint ENDPOINT =
+            new Endpoint("0.0.0.0", 0, new SharedTokenAuth(Optional.empty()), Optional.empty());
+
     private final FakeCluster cluster = new FakeCluster();
+    private final Route api = cluster.api(ApiLimits.DEFAULT, ENDPOINT);
     private final Map<String, String> tokens = new HashMap<>();
 
     @BeforeEach
@@ -80,10 +85,7 @@ class RolesTest {
             throws Exception {
         var peer = RemoteAddress.create(InetAddress.ofLiteral(clientAddress));
         var remoteRequest = request.addAttribute(AttributeKeys.remoteAddress, peer);
-        var endpoint =
-                new Endpoint("0.0.0.0", 0, new SharedTokenAuth(Optional.empty()), Optional.empty());
-        return cluster.api(ApiLimits.DEFAULT, endpoint)
-                .function(SYSTEM)
+        return api.function(SYSTEM)
                 .apply(
                         tokenName.isEmpty()
                                 ? remoteRequest
