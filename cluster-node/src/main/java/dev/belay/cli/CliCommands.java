@@ -54,11 +54,7 @@ public final class CliCommands {
         return commandLine.setParameterExceptionHandler(new UsageErrorHandler());
     }
 
-    public static List<Object> all(Environment environment) {
-        return candidates(environment).stream().map(command -> forArguments(command)).toList();
-    }
-
-    private static List<Object> candidates(Environment environment) {
+    static List<Object> candidates(Environment environment) {
         return List.of(
                 new StatusCommands.StatusCommand(environment),
                 new StatusCommands.WhatIfCommand(environment),

@@ -3,6 +3,7 @@ package dev.belay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.belay.http.MockResponse;
 import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.TestCertificate;
 import dev.belay.http.TestNode;
@@ -13,7 +14,6 @@ import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -25,8 +25,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import picocli.CommandLine;
-import picocli.CommandLine.Command;
 
 /** Tests how CLI commands connect to nodes that require a token or use HTTPS. */
 @Timeout(300)
@@ -37,16 +35,13 @@ class CliAuthenticationTest {
     private final Map<String, String> environment = new HashMap<>();
     private final StringWriter output = new StringWriter();
 
-    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
-    private static final class RootCommand {}
-
     private int runCli(String args) {
         output.getBuffer().setLength(0);
-        var commandLine = new CommandLine(new RootCommand());
-        CliCommands.all(name -> Optional.ofNullable(environment.get(name)))
-                .forEach(commandLine::addSubcommand);
-        commandLine.setOut(new PrintWriter(output)).setErr(new PrintWriter(output));
-        return commandLine.execute(args.split(" "));
+        var words = args.split(" ");
+        return TestCli.parser(environment, words)
+                .setOut(new PrintWriter(output))
+                .setErr(new PrintWriter(output))
+                .execute(words);
     }
 
     /**
@@ -67,10 +62,7 @@ class CliAuthenticationTest {
                         authHeaders.add(
                                 String.valueOf(
                                         exchange.getRequestHeaders().getFirst("Authorization")));
-                        var emptyList = "[]".getBytes(StandardCharsets.US_ASCII);
-                        exchange.sendResponseHeaders(200, emptyList.length);
-                        exchange.getResponseBody().write(emptyList);
-                        exchange.close();
+                        MockResponse.sendJson(exchange, 200, "[]");
                     });
             server.start();
         }

@@ -42,7 +42,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
-import picocli.CommandLine.Command;
 
 /**
  * Runs the CLI against a node with a fake cluster. Exit code 1 means a failure, 2 a usage error,
@@ -57,9 +56,6 @@ class CliTest {
 
     @TempDir Path directory;
     private String specFile = "";
-
-    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
-    private static final class RootCommand {}
 
     @BeforeEach
     void writeSpec() throws IOException {
@@ -923,8 +919,9 @@ class CliTest {
         // The login command is skipped, because it takes the node's address as an argument instead
         // of --api.
         var commands =
-                CliCommands.all(_ -> Optional.empty()).stream()
+                CliCommands.candidates().stream()
                         .filter(command -> !(command instanceof LoginCommand))
+                        .map(command -> CliCommands.forArguments(command))
                         .toList();
         assertThat(
                         commands.stream()
@@ -958,11 +955,10 @@ class CliTest {
     private int execute(StringWriter output, String... args) {
         var environment =
                 Map.of("BELAY_API", node.uri().toString(), "BELAY_LAB_HOME", directory.toString());
-        var commandLine = new CommandLine(new RootCommand());
-        CliCommands.all(name -> Optional.ofNullable(environment.get(name)))
-                .forEach(commandLine::addSubcommand);
-        commandLine.setOut(new PrintWriter(output)).setErr(new PrintWriter(err));
-        return CliCommands.withConciseErrors(commandLine).execute(args);
+        return TestCli.parser(environment, args)
+                .setOut(new PrintWriter(output))
+                .setErr(new PrintWriter(err))
+                .execute(args);
     }
 
     private String out() {

@@ -4,7 +4,7 @@ import static dev.belay.http.MockResponse.sendJson;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.belay.cli.CliCommands;
+import dev.belay.cli.TestCli;
 import dev.belay.http.TestNode;
 import dev.belay.tls.SelfSignedCertificate;
 import java.io.ByteArrayInputStream;
@@ -23,7 +23,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
@@ -33,8 +32,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import picocli.CommandLine;
-import picocli.CommandLine.Command;
 
 /** Tests how an invited user logs in and uses the CLI from another machine. */
 @Timeout(300)
@@ -46,9 +43,6 @@ class LoginTest {
     private final Map<String, String> environment = new HashMap<>();
 
     @TempDir private Path home;
-
-    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
-    private static final class RootCommand {}
 
     @BeforeEach
     void setHomeDirectory() {
@@ -74,9 +68,7 @@ class LoginTest {
 
     private int runOnce(String stdin, String... args) {
         output.getBuffer().setLength(0);
-        var commandLine = new CommandLine(new RootCommand());
-        CliCommands.all(name -> Optional.ofNullable(environment.get(name)))
-                .forEach(commandLine::addSubcommand);
+        var commandLine = TestCli.parser(environment, args);
         commandLine.setOut(new PrintWriter(output, true)).setErr(new PrintWriter(output, true));
         var originalStdin = System.in;
         System.setIn(new ByteArrayInputStream(stdin.getBytes(StandardCharsets.UTF_8)));
