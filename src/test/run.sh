@@ -45,23 +45,24 @@ run_maven() { # <Maven's goals and arguments…>
 # The tests compile without Error Prone, in a quarter of the time.
 verify=(verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2)
 
-# Starts the format check, Error Prone, NullAway and the dependency analysis in the background. They have the lowest
-# priority, so they get the processors while setup and tests wait.
+# Starts Error Prone, NullAway and the dependency analysis in the background. They have the lowest priority, so they get
+# the processors while setup and tests wait.
 start_analysis() { # <Maven's arguments…>
-  local options=() word previous=''
+  local word previous=''
+  analysis_options=()
   # Other arguments, such as -q, could hide warnings.
   for word in "$@"; do
     if [[ $previous =~ ^(-pl|-s|--projects|--settings)$ ]]; then
-      options+=("$previous" "$word")
+      analysis_options+=("$previous" "$word")
     elif [[ $word =~ ^(-o|--offline|(--projects|--settings|-Dmaven.repo.local)=.*)$ ]]; then
-      options+=("$word")
+      analysis_options+=("$word")
     fi
     previous=$word
   done
   mkdir -p "$results"
   discard_unchecked_classes
   (cd "$root" && exec nice -n 19 "${locale[@]}" deployment/setup/maven.sh -B -am -Dbelay.target=target/analysis \
-    ${is_formatted:+-Dspotless.check.skip} "${options[@]}" test-compile dependency:analyze-only) >"$analysis_log" 2>&1 &
+    -Dspotless.check.skip "${analysis_options[@]}" test-compile dependency:analyze-only) >"$analysis_log" 2>&1 &
   analysis=$!
   trap 'kill "$analysis" 2>/dev/null || true' EXIT # it ignores Ctrl-C, as it runs in the background
 }
@@ -101,7 +102,6 @@ run_check() {
     return
   fi
   run_maven -q spotless:apply "$@"
-  is_formatted=yes
   start_analysis "$@"
   finish_analysis_after run_and_keep_logs check "${verify[@]}" "$@"
   echo "belay: ./belay check passed after $(duration "$SECONDS")"
@@ -176,6 +176,17 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
   return "$status"
 }
 
+# The analysis outlasts the tests and uses only one processor, so the format check gets the other one.
+run_unit_tests() { # <Maven's arguments…>
+  run_and_keep_logs unit "${verify[@]}" "$@" && run_maven -q spotless:check "${analysis_options[@]}"
+}
+
+# Maven would train the AOT cache before the smoke set. Here, the training overlaps with the analysis.
+run_unit_tests_and_train_cache() { # <Maven's arguments…>
+  run_unit_tests "$@" || return
+  [ ! -d "$root/target/lib" ] || "$root/deployment/setup/aot.sh" "$root/target/lib"
+}
+
 run_default() { # <Maven's arguments…>
   local status=0
   need_root
@@ -183,7 +194,7 @@ run_default() { # <Maven's arguments…>
   start_analysis "$@" # The rest of the setup and lint leave a processor idle.
   prepare_topics smoke
   run_lint
-  { finish_analysis_after run_and_keep_logs unit "${verify[@]}" "$@" && run_topic smoke "$@"; } || status=$?
+  { finish_analysis_after run_unit_tests_and_train_cache "$@" && run_topic smoke "$@"; } || status=$?
   echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
   return "$status"
 }
@@ -206,7 +217,7 @@ run_named() { # <value of -Dtest> <Maven's arguments…>
 run_topic() { # <topic> <Maven's arguments…>
   if [ "$1" = unit ]; then
     start_analysis "${@:2}"
-    finish_analysis_after run_and_keep_logs unit "${verify[@]}" "${@:2}"
+    finish_analysis_after run_unit_tests "${@:2}"
   else
     run_and_keep_logs "$1" "${verify[@]}" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
   fi

@@ -41,7 +41,7 @@ class TestCommandTest {
         var tests = root.resolve("src/test");
         Files.createDirectories(tests.resolve("java"));
         Files.createDirectories(root.resolve("actors/src/test/java"));
-        Files.createDirectories(root.resolve("target"));
+        Files.createDirectories(root.resolve("target/lib"));
         Files.writeString(
                 tests.resolve("topics.txt"),
                 "unit 1 none no QEMU\nlockstep 2 - pairs\nbackup 3 debian,programs backups\n");
@@ -53,8 +53,10 @@ class TestCommandTest {
                 lint.resolve("java-warnings.sh"),
                 Path.of("../../deployment/lint/java-warnings.sh").toRealPath());
         Script.installFakeProgram(tests, "slowest.sh", "#!/bin/sh\n");
+        var setup = Files.createDirectories(root.resolve("deployment/setup"));
+        Script.installFakeProgram(setup, "aot.sh", "#!/bin/sh\necho trained\n");
         Script.installFakeProgram(
-                Files.createDirectories(root.resolve("deployment/setup")),
+                setup,
                 "maven.sh",
                 """
                 #!/bin/sh
@@ -63,6 +65,7 @@ class TestCommandTest {
                 case $* in *"tags=lockstep -pl deployment") echo "Tests run: 0" ;; esac
                 case $* in *-Dtest=SavingTest*) echo "Tests run: 1" ;; esac
                 case $* in *-q\\ spotless:apply*) exit ;; esac
+                case $* in *spotless:check*) exec test ! -e target/test-results/format.fails ;; esac
                 case $* in *test-compile*)
                   # Like Maven, this warns only when it has to compile.
                   mkdir -p actors/target/analysis
@@ -98,6 +101,8 @@ class TestCommandTest {
                         "guest browser\n",
                         "linted",
                         "verify",
+                        "spotless:check",
+                        "trained",
                         "static analysis passed",
                         "-Dbelay.tags=smoke\n",
                         "passed after")
@@ -125,6 +130,14 @@ class TestCommandTest {
         assertThat(runExpectingExitCode(1))
                 .contains("static analysis failed")
                 .doesNotContain("tags=smoke");
+    }
+
+    @Test
+    void failsWhenCodeIsNotFormatted() throws IOException {
+        injectFailure("format");
+
+        assertThat(runExpectingExitCode(1)).contains("failed after").doesNotContain("tags=smoke");
+        assertThat(runExpectingExitCode(1, "unit")).contains("FAILED");
     }
 
     private void injectWarning(String file) throws IOException {
