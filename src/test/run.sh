@@ -178,7 +178,10 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
 
 # The analysis outlasts the tests and uses only one processor, so the format check gets the other one.
 run_unit_tests() { # <Maven's arguments…>
-  run_and_keep_logs unit "${verify[@]}" "$@" && run_maven -q spotless:check "${analysis_options[@]}"
+  run_and_keep_logs unit "${verify[@]}" "$@" || return
+  run_maven -q spotless:check "${analysis_options[@]}" 2>&1 | tee -a "$results/unit/maven.log" && return
+  echo "belay: the format check failed. './belay check' formats the code" >&2
+  return 1
 }
 
 # Maven would train the AOT cache before the smoke set. Here, the training overlaps with the analysis.

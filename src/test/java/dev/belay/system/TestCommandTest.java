@@ -136,8 +136,13 @@ class TestCommandTest {
     void failsWhenCodeIsNotFormatted() throws IOException {
         injectFailure("format");
 
-        assertThat(runExpectingExitCode(1)).contains("failed after").doesNotContain("tags=smoke");
+        assertThat(runExpectingExitCode(1))
+                .contains("'./belay check' formats the code")
+                .doesNotContain("tags=smoke");
         assertThat(runExpectingExitCode(1, "unit")).contains("FAILED");
+        assertThat(root.resolve("target/test-results/unit/maven.log"))
+                .content()
+                .contains("spotless:check");
     }
 
     private void injectWarning(String file) throws IOException {
