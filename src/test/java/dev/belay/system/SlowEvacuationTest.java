@@ -73,7 +73,8 @@ class SlowEvacuationTest {
                                 .substring(logLength)
                                 .contains("evacuating VMs"));
         var operatorMaintenance = maintenanceStart(server);
-        cluster.postServerAction(server, "/activate");
+        // Unlike postServerAction, this tries another node if the throttled one does not respond.
+        lab.post("/api/v1/servers/%s/activate".formatted(server));
         await("the shutdown's own maintenance mode")
                 .atMost(Duration.ofSeconds(60))
                 .until(() -> !Set.of("", operatorMaintenance).contains(maintenanceStart(server)));

@@ -24,7 +24,8 @@ public final class TestCli {
     /** Builds only the command that the arguments name, because building all is slow. */
     public static CommandLine parser(Map<String, String> environment, String... args) {
         var all = CliCommands.candidates(name -> Optional.ofNullable(environment.get(name)));
-        var named = all.stream().filter(command -> nameOf(command).equals(args[0])).toList();
+        var firstWord = args.length > 0 ? args[0] : "";
+        var named = all.stream().filter(command -> nameOf(command).equals(firstWord)).toList();
         var commandLine = new CommandLine(new RootCommand());
         for (var command : named.isEmpty() ? all : named) {
             commandLine.addSubcommand(CliCommands.forArguments(command, args));
