@@ -9,7 +9,6 @@ import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -23,10 +22,7 @@ class RaftLogCopyTest {
     /** The second recovery reads a snapshot and the entries after it. */
     @Test
     void eventsSurviveRepeatedAndInterruptedRecoveries(@TempDir Path directory) throws IOException {
-        Map<String, String> voters;
-        try (var socket = new ServerSocket(0)) {
-            voters = Map.of("alpha", "127.0.0.1:" + socket.getLocalPort());
-        }
+        var voters = Map.of("alpha", "127.0.0.1:" + TestVoters.freePorts(1).getFirst());
         var settings = JournalSettings.of("alpha", voters, directory);
         for (long highest = 0; highest <= 4; highest += 2) {
             try (var journal = RaftJournal.start(settings, _ -> {})) {

@@ -8,7 +8,8 @@ import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.voter.JournalSettings;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -105,8 +106,14 @@ public final class TestVoters implements AutoCloseable {
         return ports;
     }
 
+    /**
+     * Binds without listening. A process that another test starts meanwhile briefly inherits the
+     * socket, and would block the port if the socket were listening.
+     */
     private static boolean isFree(int port) {
-        try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+        try (var socket = new Socket()) {
+            socket.setReuseAddress(true);
+            socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
             return true;
         } catch (IOException e) {
             return false;
