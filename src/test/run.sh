@@ -84,7 +84,7 @@ finish_analysis_after() { # <command…>
   [ "$status" = 0 ] || kill "$analysis" 2>/dev/null || true
   if wait "$analysis" && "$root/deployment/lint/java-warnings.sh" "$root" "$analysis_log" >&2; then
     touch "$analysis_passed"
-    echo "belay: static analysis passed, $(duration $((SECONDS - finished))) after the tests"
+    echo "belay: static analysis passed after a further $(duration $((SECONDS - finished)))"
   elif [ "$status" = 0 ]; then
     status=1
     grep -F '[ERROR]' "$analysis_log" >&2 || true
