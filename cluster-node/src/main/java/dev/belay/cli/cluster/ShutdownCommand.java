@@ -30,7 +30,7 @@ final class ShutdownCommand implements Callable<Integer> {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration RETRY_TIME = Duration.ofSeconds(30);
     private static final Set<String> RETRYABLE_CODES =
-            Set.of("", "outcome-unknown", "not-responding", "not-ready");
+            Set.of("", "outcome-unknown", "not-answering", "not-ready");
     private static final int MAX_LISTED_VMS = 10;
 
     @ParentCommand private ClusterCommand cluster;
