@@ -90,8 +90,10 @@ public final class SocketPeer {
             var from = formatAddress(clientAddress, isIpv6Table);
             var to = formatAddress(serverAddress, isIpv6Table);
             try (var lines = Files.lines(procDirectory.resolve(table))) {
+                // Splitting is slow, and a busy server has thousands of sockets.
                 var row =
-                        lines.map(line -> line.strip().split("\\s+"))
+                        lines.filter(line -> line.contains(from))
+                                .map(line -> line.strip().split("\\s+"))
                                 .filter(columns -> columns.length > INODE_COLUMN)
                                 .filter(columns ->
                                         columns[LOCAL_ADDRESS_COLUMN].equals(from)
