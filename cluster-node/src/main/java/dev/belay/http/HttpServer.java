@@ -89,6 +89,7 @@ public final class HttpServer {
                 .joinMat(
                         Flow.of(HttpRequest.class)
                                 .watchTermination((_, termination) -> termination)
+                                .map(TimeoutResponse::installOn)
                                 .mapAsync(
                                         1,
                                         request ->

@@ -7,12 +7,15 @@ import dev.belay.os.Await;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 class ApiLimitsTest {
     private static final ApiLimits.Rate DEFAULT_RATE = ApiLimits.DEFAULT.rate();
+    private static final Duration NEVER = Duration.ofHours(1);
+    private static final ApiLimits NO_TIMEOUTS = new ApiLimits(NEVER, NEVER, 10, DEFAULT_RATE);
 
     @Test
     void rejectsVmsBeyondLimit() {
@@ -70,8 +73,8 @@ class ApiLimitsTest {
 
     @Test
     void concurrencyLimitExemptsPowerOffConfirmationAndTaskCancellation() {
-        var timeout = Duration.ofMinutes(1);
-        try (var node = new TestNode(new ApiLimits(timeout, timeout, 10, DEFAULT_RATE))) {
+        // The first request must still be waiting when a slow machine has sent the last one.
+        try (var node = new TestNode(NO_TIMEOUTS, NEVER)) {
             node.createVm("web");
             node.cluster.vmRequests.clear();
             node.cluster.isUnresponsive = true;
@@ -87,9 +90,10 @@ class ApiLimitsTest {
                     int sent = i + 1;
                     assertThat(
                                     Await.until(
-                                            timeout,
+                                            Duration.ofMinutes(1),
                                             1,
                                             () -> node.cluster.vmRequests.size() == sent))
+                            .as("request %d reached the cluster", sent)
                             .isTrue();
                 }
 
@@ -100,6 +104,27 @@ class ApiLimitsTest {
             } finally {
                 node.client.shutdownNow();
             }
+        }
+    }
+
+    @Test
+    void serverTimeoutReportsUnknownOutcomeOnlyForChanges() {
+        try (var node = new TestNode(NO_TIMEOUTS, Duration.ofSeconds(2))) {
+            node.cluster.isUnresponsive = true;
+
+            var pendingRead =
+                    CompletableFuture.supplyAsync(
+                            () -> node.get("/api/v1/vms/web"), Thread.ofPlatform()::start);
+            var change = node.post("/api/v1/vms/web/start");
+            var read = pendingRead.join();
+
+            assertProblem(change, 503, "outcome-unknown", "may have taken effect");
+            assertThat(change.body().path("safeToRepeat").asBoolean(true)).isFalse();
+            assertProblem(read, 503, "not-answering", "Nothing was changed");
+            assertThat(List.of(change, read))
+                    .allSatisfy(response ->
+                            assertThat(response.raw().headers().firstValue("Connection"))
+                                    .contains("close"));
         }
     }
 

@@ -2,6 +2,8 @@ package dev.belay.http;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
@@ -22,8 +24,8 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Runs the real HTTP API on a free loopback port, backed by a fake cluster. {@link #send} validates
- * every response against the OpenAPI document.
+ * Runs the real HTTP API with a node's settings on a free loopback port, backed by a fake cluster.
+ * {@link #send} validates every response against the OpenAPI document.
  */
 public final class TestNode implements AutoCloseable {
     private static final ObjectMapper MAPPER = new ObjectMapper();
@@ -34,9 +36,15 @@ public final class TestNode implements AutoCloseable {
                     ApiLimits.DEFAULT.maxVms(),
                     ApiLimits.DEFAULT.rate());
 
+    private static final Config HTTP_SETTINGS =
+            ConfigFactory.parseResources("belay-defaults.conf")
+                    .resolve()
+                    .withOnlyPath("pekko.http")
+                    .withFallback(ConfigFactory.load());
+
     public final FakeCluster cluster = new FakeCluster();
     public final HttpClient client = HttpClient.newHttpClient();
-    private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "http-test");
+    private final ActorSystem<Void> system;
     private final HttpServer httpServer;
 
     public TestNode() {
@@ -51,6 +59,18 @@ public final class TestNode implements AutoCloseable {
         this(new SharedTokenAuth(Optional.empty()), Optional.empty(), limits);
     }
 
+    /** Also sets how long the HTTP server waits for a handler. */
+    TestNode(ApiLimits limits, Duration serverTimeout) {
+        this(
+                openEndpoint(),
+                limits,
+                _ -> {},
+                ConfigFactory.parseString(
+                                "pekko.http.server { request-timeout = %dms, idle-timeout = infinite }"
+                                        .formatted(serverTimeout.toMillis()))
+                        .withFallback(HTTP_SETTINGS));
+    }
+
     private TestNode(SharedTokenAuth authenticator, Optional<SSLContext> tls, ApiLimits limits) {
         this(new Endpoint("127.0.0.1", 0, authenticator, tls), limits);
     }
@@ -58,11 +78,7 @@ public final class TestNode implements AutoCloseable {
     /** Starts the endpoint for remote clients, with a self-signed certificate. */
     public TestNode(SelfSignedCertificate certificate) {
         this(
-                new Endpoint(
-                                "127.0.0.1",
-                                0,
-                                new SharedTokenAuth(Optional.empty()),
-                                Optional.empty())
+                openEndpoint()
                         .withRemoteAccess(new Endpoint.RemoteAccess("127.0.0.1", certificate))
                         .remoteEndpoint()
                         .orElseThrow(),
@@ -71,23 +87,26 @@ public final class TestNode implements AutoCloseable {
 
     /** Applies {@code setup} to the fake cluster before the API is created. */
     public TestNode(Consumer<FakeCluster> setup) {
-        this(
-                new Endpoint(
-                        "127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()),
-                LIMITS,
-                setup);
+        this(openEndpoint(), LIMITS, setup, HTTP_SETTINGS);
     }
 
     private TestNode(Endpoint endpoint, ApiLimits limits) {
-        this(endpoint, limits, _ -> {});
+        this(endpoint, limits, _ -> {}, HTTP_SETTINGS);
     }
 
-    private TestNode(Endpoint endpoint, ApiLimits limits, Consumer<FakeCluster> setup) {
+    private TestNode(
+            Endpoint endpoint, ApiLimits limits, Consumer<FakeCluster> setup, Config settings) {
+        system = ActorSystem.create(Behaviors.empty(), "http-test", settings);
         setup.accept(cluster);
         httpServer =
                 HttpServer.start(system, endpoint, cluster.api(limits, endpoint))
                         .toCompletableFuture()
                         .join();
+    }
+
+    private static Endpoint openEndpoint() {
+        return new Endpoint(
+                "127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty());
     }
 
     /** Returns the new user's invitation code. */

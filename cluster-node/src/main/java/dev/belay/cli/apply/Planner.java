@@ -19,7 +19,13 @@ import java.util.TreeMap;
 final class Planner {
     /** These concern the connection or the caller, and would only repeat for every file. */
     private static final Set<String> GENERAL_ERRORS =
-            Set.of("", "unauthorized", "not-answering", "not-ready", "too-many-requests");
+            Set.of(
+                    "",
+                    "unauthorized",
+                    "outcome-unknown",
+                    "not-answering",
+                    "not-ready",
+                    "too-many-requests");
 
     private final ApiClient client;
     private final List<Definition> definitions;
