@@ -607,6 +607,9 @@
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
             <arg>-J-Xms512m</arg>
+            <!-- Huge pages save about a tenth of the time in a VM. Without them, the JVM would print a warning. -->
+            <arg>-J-XX:+UseTransparentHugePages</arg>
+            <arg>-J-Xlog:pagesize=off</arg>
           </compilerArgs>
           <annotationProcessorPaths>
             <path>

@@ -53,7 +53,7 @@ public final class HttpApi extends AllDirectives {
                 new RouteTable(
                         Stream.concat(resources.stream(), Stream.of(new OpenApiResource()))
                                 .toList());
-        var console = new WebConsoleFiles();
+        var console = WebConsoleFiles.INSTANCE;
         return api.readBodyThen(() -> api.concat(api.apiRoutes(routes, guard), console.route()))
                 .seal(api.rejectionHandler(), api.exceptionHandler());
     }

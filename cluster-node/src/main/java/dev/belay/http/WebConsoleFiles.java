@@ -107,6 +107,9 @@ final class WebConsoleFiles extends AllDirectives {
                             "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'"),
                     RawHeader.create("X-Content-Type-Options", "nosniff"));
 
+    /** Shared by all of a node's endpoints. */
+    static final WebConsoleFiles INSTANCE = new WebConsoleFiles();
+
     private final Map<String, StaticFile> files = new HashMap<>();
 
     private record StaticFile(ContentType type, ByteString bytes, String etag) {
@@ -135,7 +138,7 @@ final class WebConsoleFiles extends AllDirectives {
         }
     }
 
-    WebConsoleFiles() {
+    private WebConsoleFiles() {
         APP_FILES.forEach(name -> files.put(name, StaticFile.read(name, CONSOLE_DIRECTORY + name)));
         files.put(
                 LIT_HTML_FILE,
