@@ -2376,7 +2376,7 @@ components:
       description: 'Problem types: outcome-unknown, not-answering, not-ready, provider-unavailable'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Failure:
-      description: 'Problem types that any request can return: malformed-request, foreign-page, forbidden, totp-required, slow-body, too-many-requests, internal'
+      description: 'Problem types that any request can return: malformed-request, foreign-page, forbidden, totp-required, slow-body, too-many-requests, internal, outcome-unknown, not-answering'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
   schemas:
     VmName:
