@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.belay.cli.TestCli;
+import dev.belay.feature.access.PasswordLimit;
 import dev.belay.http.TestNode;
 import dev.belay.tls.SelfSignedCertificate;
 import java.io.ByteArrayInputStream;
@@ -59,10 +60,10 @@ class LoginTest {
      * safe because no request was sent.
      */
     private int runCli(String stdin, String... args) {
-        int exitCode = runOnce(stdin, args);
-        while (output.toString().contains("connection timed out")) {
-            exitCode = runOnce(stdin, args);
-        }
+        int exitCode;
+        do {
+            exitCode = PasswordLimit.waitOut(() -> runOnce(stdin, args), _ -> output.toString());
+        } while (output.toString().contains("connection timed out"));
         return exitCode;
     }
 
@@ -142,12 +143,14 @@ class LoginTest {
         var body =
                 "{\"invitation\": \"%s\", \"password\": \"correct horse\"}".formatted(invitation);
         try (var client = HttpClient.newHttpClient()) {
-            return client.send(
+            var request =
                     HttpRequest.newBuilder(node.uri().resolve("/api/v1/session"))
                             .header("Content-Type", "application/json")
                             .POST(HttpRequest.BodyPublishers.ofString(body))
-                            .build(),
-                    HttpResponse.BodyHandlers.ofString());
+                            .build();
+            return PasswordLimit.waitOut(
+                    () -> client.send(request, HttpResponse.BodyHandlers.ofString()),
+                    HttpResponse::body);
         }
     }
 

@@ -1,7 +1,5 @@
 package dev.belay.feature.access;
 
-import static org.awaitility.Awaitility.await;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.AccessInput;
@@ -15,7 +13,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.time.Duration;
 import java.util.List;
 
 /** Sends requests as one user would from another machine. */
@@ -102,13 +99,7 @@ final class LoginClient {
         return client;
     }
 
-    /** Retries while the limit on password checks, which all tests of a JVM share, is reached. */
     Answer sendWithPassword(String method, String path, String body) {
-        return await().atMost(Duration.ofMinutes(1))
-                .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(500))
-                .until(
-                        () -> send(method, path, body),
-                        answer -> !answer.detail().contains("handling too many logins"));
+        return PasswordLimit.waitOut(() -> send(method, path, body), Answer::detail);
     }
 }

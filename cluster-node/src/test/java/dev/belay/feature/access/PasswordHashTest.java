@@ -3,6 +3,7 @@ package dev.belay.feature.access;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.access.SecretHash;
+import dev.belay.http.ProblemException;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.Random;
@@ -86,6 +87,19 @@ class PasswordHashTest {
 
     @Test
     void malformedHashFailsLogin() {
-        assertThat(Passwords.verify("", Optional.of(new SecretHash("$")))).isFalse();
+        var outcome =
+                PasswordLimit.waitOut(
+                        () -> {
+                            try {
+                                return Passwords.verify("", Optional.of(new SecretHash("$")))
+                                        ? "accepted"
+                                        : "refused";
+                            } catch (ProblemException e) {
+                                return e.problem().detail();
+                            }
+                        },
+                        text -> text);
+
+        assertThat(outcome).isEqualTo("refused");
     }
 }

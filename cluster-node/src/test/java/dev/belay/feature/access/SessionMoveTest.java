@@ -46,7 +46,10 @@ class SessionMoveTest {
         var body =
                 "{\"invitation\": \"%s\", \"password\": \"correct horse\"}"
                         .formatted(node.inviteViewer("ada"));
-        var login = node.send("POST", "/api/v1/session", "application/json", body);
+        var login =
+                PasswordLimit.waitOut(
+                        () -> node.send("POST", "/api/v1/session", "application/json", body),
+                        response -> response.raw().body());
         var token = tokenOf(login);
         var ticket = Secrets.ticketOf(token).orElseThrow();
         var storedHash = Secrets.hashSecret(token).hash();
