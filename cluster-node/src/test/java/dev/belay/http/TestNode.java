@@ -48,15 +48,15 @@ public final class TestNode implements AutoCloseable {
     private final HttpServer httpServer;
 
     public TestNode() {
-        this(new SharedTokenAuth(Optional.empty()), Optional.empty());
+        this(LIMITS);
     }
 
     public TestNode(SharedTokenAuth authenticator, Optional<SSLContext> tls) {
-        this(authenticator, tls, LIMITS);
+        this(new Endpoint("127.0.0.1", 0, authenticator, tls), LIMITS);
     }
 
     TestNode(ApiLimits limits) {
-        this(new SharedTokenAuth(Optional.empty()), Optional.empty(), limits);
+        this(openEndpoint(), limits);
     }
 
     /** Also sets how long the HTTP server waits for a handler. */
@@ -69,10 +69,6 @@ public final class TestNode implements AutoCloseable {
                                 "pekko.http.server { request-timeout = %dms, idle-timeout = infinite }"
                                         .formatted(serverTimeout.toMillis()))
                         .withFallback(HTTP_SETTINGS));
-    }
-
-    private TestNode(SharedTokenAuth authenticator, Optional<SSLContext> tls, ApiLimits limits) {
-        this(new Endpoint("127.0.0.1", 0, authenticator, tls), limits);
     }
 
     /** Starts the endpoint for remote clients, with a self-signed certificate. */
