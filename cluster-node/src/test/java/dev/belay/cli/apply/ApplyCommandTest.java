@@ -4,12 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.HttpServer;
 import dev.belay.cli.TestCli;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.vm.CapacityOverride;
 import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.http.MockResponse;
 import dev.belay.http.TestNode;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +21,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -64,6 +69,37 @@ class ApplyCommandTest {
 
     private int apply(String options) {
         return cli.run(("apply -f " + directory + " " + options).strip());
+    }
+
+    @Test
+    void stopsAtFirstPreviewThatTimesOut() throws IOException {
+        write("app.yaml", WEB.replace("web", "app"));
+        write("web.yaml", WEB);
+        var previews = new AtomicInteger();
+        var server =
+                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    if (exchange.getRequestMethod().equals("GET")) {
+                        MockResponse.sendJson(exchange, 200, "[]");
+                    } else {
+                        previews.incrementAndGet();
+                        MockResponse.sendJson(
+                                exchange,
+                                503,
+                                "{\"type\": \"urn:belay:problem:outcome-unknown\", \"detail\": \"Timed out\"}");
+                    }
+                });
+        server.start();
+        try {
+            assertThat(apply("--api http://127.0.0.1:" + server.getAddress().getPort()))
+                    .isEqualTo(1);
+            assertThat(cli.err()).contains("Timed out");
+            assertThat(previews).hasValue(1);
+        } finally {
+            server.stop(0);
+        }
     }
 
     @Test
