@@ -607,7 +607,7 @@
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
             <arg>-J-Xms512m</arg>
-            <!-- Huge pages save about a tenth of the time in a VM. Without them, the JVM would print a warning. -->
+            <!-- Huge pages save about a tenth of the time in a VM. The second option hides the warning on a kernel without them. -->
             <arg>-J-XX:+UseTransparentHugePages</arg>
             <arg>-J-Xlog:pagesize=off</arg>
           </compilerArgs>
