@@ -26,8 +26,8 @@
   </modules>
 
   <properties>
-    <!-- The next release. A package of what comes before it is called 0.4.0~snapshot with its time. -->
-    <revision>0.4.0-SNAPSHOT</revision>
+    <!-- The next release. A package of what comes before it is called 0.5.0~snapshot with its time. -->
+    <revision>0.5.0-SNAPSHOT</revision>
     <!-- What looks for mistakes while compiling. -Dbelay.checks=-Xlint:none leaves it out, for a quick try. -->
     <belay.checks>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Spec,picocli.CommandLine.Parameters,picocli.CommandLine.ParentCommand -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

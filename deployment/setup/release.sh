@@ -8,8 +8,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=lib.sh
 . "$root/deployment/setup/lib.sh"
 
-version=0.3.0
-commit=37d91a3e37746c43078f9ff8c266ecb33ccc8a10
+version=0.4.0
+commit=93d323eefe74f2cc5ec7b0aae4b2be651f7bd096
 checkout=$belay_cache/release-$version
 
 # A checkout remembers its own path, so it is built in place, and a marker file says that it is complete.

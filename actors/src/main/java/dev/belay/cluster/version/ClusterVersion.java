@@ -10,7 +10,7 @@ public final class ClusterVersion {
     public static final int FIRST = 1;
 
     /** The newest version that this build supports. */
-    public static final int NEWEST = 4;
+    public static final int NEWEST = 5;
 
     /**
      * The oldest version with which this build interoperates. It equals the newest version of the
