@@ -1,16 +1,18 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.Since;
 import dev.belay.model.WireNames;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -22,12 +24,12 @@ import java.util.stream.Stream;
  * Belay's types by Kryo class ID or Pekko serialization manifest, so renaming a Java class does not
  * change the text.
  *
- * <p>The word "growing" marks a record that can gain components in later versions. The manifest
+ * <p>The word "growing" marks a record whose bytes begin with its component count. The manifest
  * suffix "/2" marks a message that also has legacy formats.
  */
 public final class KryoNames implements KryoTypes.Registry {
     private final Map<Class<?>, String> labels = new HashMap<>();
-    private final Map<Class<?>, String> extensibleLayoutPrefixes = new HashMap<>();
+    private final Set<Class<?>> extensibleTypes = new HashSet<>();
     private final Map<Object, Integer> sinceVersions = new HashMap<>();
     private final Map<String, Class<?>> typesByManifest = new TreeMap<>();
     private final Map<String, Class<?>> eventTypesByManifest = new TreeMap<>();
@@ -69,18 +71,25 @@ public final class KryoNames implements KryoTypes.Registry {
                     .toString();
         }
         var components = type.getRecordComponents();
+        boolean isExtensible = extensibleTypes.contains(type);
         var positions =
-                extensibleLayoutPrefixes.containsKey(type)
+                isExtensible
                         ? IntStream.range(0, components.length)
-                        : IntStream.of(RecordLayout.of(type).positionsInWireNameOrder());
-        return extensibleLayoutPrefixes.getOrDefault(type, "")
+                        : IntStream.of(RecordLayout.of(type).serializedOrder());
+        return (isExtensible ? "growing " : "")
                 + positions
                         .mapToObj(position -> describeComponent(components[position], position))
                         .toList();
     }
 
     private String describeComponent(RecordComponent component, int position) {
-        return WireNames.of(component) + "@" + position + " " + label(component.getGenericType());
+        var since = component.getAnnotation(Since.class);
+        return WireNames.of(component)
+                + "@"
+                + position
+                + " "
+                + label(component.getGenericType())
+                + (since == null ? "" : " since " + since.value());
     }
 
     private String label(Type type) {
@@ -127,13 +136,14 @@ public final class KryoNames implements KryoTypes.Registry {
     }
 
     @Override
-    public <R extends Record> void extensible(
-            int id, R defaults, int initialCount, int... laterCounts) {
+    public void extensible(int id, Record defaults) {
         nested(id, defaults.getClass());
-        extensibleLayoutPrefixes.put(
-                defaults.getClass(),
-                "growing " + initialCount + Arrays.toString(laterCounts) + " ");
+        extensibleTypes.add(defaults.getClass());
     }
+
+    @Override
+    public <R extends Record> void derive(
+            Class<R> type, String wireName, Function<R, Object> derivation) {}
 
     @Override
     public void since(int version, Object... additions) {

@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import dev.belay.model.Since;
 import java.util.Optional;
 
 /**
@@ -27,9 +28,9 @@ public record DiskSpec(
         String format,
         int sizeMiB,
         boolean readOnly,
-        DiskBus bus,
-        boolean fastPath,
-        boolean preallocate) {
+        @Since(2) DiskBus bus,
+        @Since(3) boolean fastPath,
+        @Since(3) boolean preallocate) {
     /**
      * The flash device that holds the UEFI variables of a Secure Boot VM. It is a mirrored disk, so
      * it is replicated, backed up and retained with the other disks. Without a base image, it is

@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import dev.belay.model.Since;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.List;
 import java.util.Optional;
@@ -27,7 +28,7 @@ public record Hardware(
         Optional<Boolean> tpm,
         Optional<String> generationId,
         Optional<String> timeZone,
-        Optional<List<String>> cpuFlags)
+        @Since(4) Optional<List<String>> cpuFlags)
         implements HardwareBuilder.With {
     public static final String AUTO = "auto";
     public static final String NONE = "none";

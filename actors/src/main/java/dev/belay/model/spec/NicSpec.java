@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import dev.belay.model.Since;
 import java.util.Optional;
 
 /**
@@ -17,10 +18,10 @@ public record NicSpec(
         String bridge,
         String mac,
         Optional<String> address,
-        NicModel model,
-        boolean vhost,
-        Optional<Integer> vlan,
-        Ipv6 ipv6) {
+        @Since(2) NicModel model,
+        @Since(3) boolean vhost,
+        @Since(3) Optional<Integer> vlan,
+        @Since(3) Ipv6 ipv6) {
     public static final int MAX_VLAN = 4094;
 
     public NicSpec(

@@ -1,6 +1,7 @@
 package dev.belay.model.spec;
 
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
@@ -17,7 +18,7 @@ public record Placement(
         List<ServerName> only,
         List<ServerName> prefer,
         List<ServerName> avoid,
-        @WireName("apart") Optional<String> antiAffinityGroup) {
+        @Since(3) @WireName("apart") Optional<String> antiAffinityGroup) {
     public static final Placement ANYWHERE = new Placement(List.of(), List.of(), List.of());
 
     public Placement {

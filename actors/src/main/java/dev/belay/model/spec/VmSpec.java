@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import io.soabase.recordbuilder.core.RecordBuilder;
@@ -54,24 +55,24 @@ public record VmSpec(
         int priority,
         Optional<Integer> latencyBudgetMillis,
         ShutdownPolicy shutdown,
-        boolean guestAgent,
-        Optional<Boolean> screen,
-        @WireName("system") GuestOs guestOs,
-        List<CdromSpec> cdroms,
-        Firmware firmware,
-        Optional<CloudInit> cloudInit,
-        CloudNetwork cloudNetwork,
-        boolean secureBoot2023,
-        Optional<Boolean> vapic,
-        Hardware hardware,
-        Optional<String> description,
-        List<String> tags,
-        @WireName("after") List<VmName> startAfter,
-        Optional<AdoptedDomain> adopted,
-        Map<String, Integer> slots,
-        List<String> bootOrder,
-        Optional<String> bootOnce,
-        Optional<HealthCheck> healthCheck)
+        @Since(2) boolean guestAgent,
+        @Since(2) Optional<Boolean> screen,
+        @Since(2) @WireName("system") GuestOs guestOs,
+        @Since(2) List<CdromSpec> cdroms,
+        @Since(2) Firmware firmware,
+        @Since(2) Optional<CloudInit> cloudInit,
+        @Since(3) CloudNetwork cloudNetwork,
+        @Since(3) boolean secureBoot2023,
+        @Since(3) Optional<Boolean> vapic,
+        @Since(3) Hardware hardware,
+        @Since(3) Optional<String> description,
+        @Since(3) List<String> tags,
+        @Since(3) @WireName("after") List<VmName> startAfter,
+        @Since(3) Optional<AdoptedDomain> adopted,
+        @Since(4) Map<String, Integer> slots,
+        @Since(4) List<String> bootOrder,
+        @Since(4) Optional<String> bootOnce,
+        @Since(4) Optional<HealthCheck> healthCheck)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);

@@ -1,7 +1,5 @@
 package dev.belay.qemu.host;
 
-import static java.util.stream.Collectors.toMap;
-
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.BeanDescription;
 import com.fasterxml.jackson.databind.DeserializationConfig;
@@ -11,35 +9,35 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
 import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.persistence.kryo.RecordFormats;
 import java.io.IOException;
-import java.util.List;
-import java.util.Map;
 
 /**
- * Supplies defaults for fields that are missing from a JSON file written by an earlier version.
- * Jackson would otherwise set them to null. The defaults come from a sample instance of each record
- * class.
+ * Supplies the fields that are missing from a JSON file written by an earlier version. Jackson
+ * would otherwise set them to null. They get the same values as in older Kryo data.
  */
 final class MissingFieldDefaults extends BeanDeserializerModifier {
     private static final long serialVersionUID = 1;
 
-    private final transient Map<Class<?>, ObjectNode> defaultsByType;
+    private final transient ObjectMapper mapper;
+    private final transient RecordFormats formats;
 
-    MissingFieldDefaults(ObjectMapper mapper, List<? extends Record> samples) {
-        this.defaultsByType =
-                samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
+    MissingFieldDefaults(ObjectMapper mapper, RecordFormats formats) {
+        this.mapper = mapper;
+        this.formats = formats;
     }
 
     @Override
     public JsonDeserializer<?> modifyDeserializer(
             DeserializationConfig config, BeanDescription bean, JsonDeserializer<?> deserializer) {
-        var typeDefaults = defaultsByType.get(bean.getBeanClass());
-        return typeDefaults == null
-                ? deserializer
-                : new DefaultingDeserializer(deserializer, typeDefaults);
+        var type = bean.getBeanClass();
+        return formats.mayLackComponents(type)
+                ? new DefaultingDeserializer(
+                        deserializer, mapper.valueToTree(formats.defaultsOf(type)))
+                : deserializer;
     }
 
-    private static final class DefaultingDeserializer extends DelegatingDeserializer {
+    private final class DefaultingDeserializer extends DelegatingDeserializer {
         private static final long serialVersionUID = 1;
 
         private final ObjectNode defaultFields;
@@ -57,11 +55,13 @@ final class MissingFieldDefaults extends BeanDeserializerModifier {
         @Override
         public Object deserialize(JsonParser in, DeserializationContext context)
                 throws IOException {
+            var storedFields = (ObjectNode) context.readTree(in);
             ObjectNode fields = defaultFields.deepCopy();
-            fields.setAll((ObjectNode) context.readTree(in));
+            fields.setAll(storedFields);
             try (var mergedParser = fields.traverse(in.getCodec())) {
                 mergedParser.nextToken();
-                return super.deserialize(mergedParser, context);
+                return formats.withImpliedAdditions(
+                        super.deserialize(mergedParser, context), name -> !storedFields.has(name));
             }
         }
     }

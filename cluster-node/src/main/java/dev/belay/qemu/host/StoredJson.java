@@ -5,13 +5,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import dev.belay.input.Mappers;
-import dev.belay.model.VmName;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
-import dev.belay.model.spec.NicSpec;
-import dev.belay.model.spec.VmSpec;
-import java.util.List;
-import java.util.Optional;
+import dev.belay.persistence.kryo.ModelTypes;
+import dev.belay.persistence.kryo.RecordFormats;
 
 /** The JSON mapper for state that a node saves in files and reads back after a restart. */
 public final class StoredJson {
@@ -21,16 +16,12 @@ public final class StoredJson {
 
     /** Creates a mapper that uses default values for missing fields. */
     private static ObjectMapper createMapper() {
-        var defaults =
-                List.of(
-                        VmSpec.of(new VmName("unnamed"), 0),
-                        new DiskSpec("", DiskKind.SHARED, Optional.empty(), "", 0),
-                        new NicSpec("", "", Optional.empty()));
+        var formats = RecordFormats.of(new ModelTypes());
         return createBaseMapper()
                 .registerModule(
                         new SimpleModule()
                                 .setDeserializerModifier(
-                                        new MissingFieldDefaults(createBaseMapper(), defaults)));
+                                        new MissingFieldDefaults(createBaseMapper(), formats)));
     }
 
     private static ObjectMapper createBaseMapper() {

@@ -60,8 +60,7 @@ import java.util.function.Function;
  * entities. They use class IDs 200 to 499 and 800 to 849.
  *
  * <p>A manifest is part of the stored data, so it does not change when its class is renamed. {@code
- * since(n)} gives the cluster version that introduced a type. The last arguments of {@code
- * extensible} give the number of components that the record has in each successive cluster version.
+ * since(n)} gives the cluster version that introduced a type.
  *
  * <p>IDs 216, 223 and 224 were used before the first release, and must not be reused. If a type's
  * manifest versions do not start at 1, the lower versions were never released.
@@ -97,7 +96,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(212, FailureHistory.class);
         registry.nested(213, ServerState.FencingSuspension.class);
         registry.nested(214, DisarmPeriod.class);
-        registry.extensible(215, SerializationDefaults.PAIRING_ATTEMPTS, 2);
+        registry.extensible(215, SerializationDefaults.PAIRING_ATTEMPTS);
         registry.nested(217, SyncStage.class);
         registry.nested(218, ServerState.Maintenance.class);
         registry.nested(219, Component.class);
@@ -106,15 +105,15 @@ public final class DecisionTypes implements KryoTypes {
                 4, Component.Kind.DISK_SPEED, Component.Kind.LINK_LOSS, Component.Kind.LINK_DELAY);
         registry.nested(221, Component.Health.class);
         registry.nested(222, QemuInfo.class);
-        registry.extensible(225, SerializationDefaults.ORPHANED_DISKS, 4);
-        registry.extensible(226, SerializationDefaults.PROBLEM, 2);
+        registry.extensible(225, SerializationDefaults.ORPHANED_DISKS);
+        registry.extensible(226, SerializationDefaults.PROBLEM);
         registry.nested(227, DiskHistory.EpochRange.class);
         registry.nested(228, DiskHistory.Inheritance.class);
-        registry.extensible(205, SerializationDefaults.VM, 6, 6, 6, 10);
-        registry.extensible(252, SerializationDefaults.VM.intent(), 3, 4, 6);
-        registry.extensible(253, SerializationDefaults.VM.failureHistory(), 4);
-        registry.extensible(254, SerializationDefaults.VM.diskState(), 2);
-        registry.extensible(255, SerializationDefaults.VM.peerState(), 3);
+        registry.extensible(205, SerializationDefaults.VM);
+        registry.extensible(252, SerializationDefaults.VM.intent());
+        registry.extensible(253, SerializationDefaults.VM.failureHistory());
+        registry.extensible(254, SerializationDefaults.VM.diskState());
+        registry.extensible(255, SerializationDefaults.VM.peerState());
     }
 
     private static void registerServerEvents(Registry registry) {
@@ -469,7 +468,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(445, VmInput.GuestMemorySent.class);
         registry.nested(860, VmInput.GuestDelayed.class, since(4));
         registry.nested(446, VmInput.DiskStalled.class);
-        registry.extensible(449, SerializationDefaults.DISK_HISTORY, 6);
+        registry.extensible(449, SerializationDefaults.DISK_HISTORY);
         registry.nested(460, VmInput.CreateWithDisks.class);
         registry.nested(461, VmInput.ChangeSpec.class);
         registry.nested(462, VmInput.AvailableDisks.class);

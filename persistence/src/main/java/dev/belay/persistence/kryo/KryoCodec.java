@@ -1,6 +1,5 @@
 package dev.belay.persistence.kryo;
 
-import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
 import com.esotericsoftware.kryo.util.Pool;
@@ -31,7 +30,8 @@ public final class KryoCodec {
      * Holds one pool per combination of legacy formats. A legacy format replaces some of a Kryo
      * instance's serializers, so an instance can serve only one combination.
      */
-    private final Map<List<LegacyFormat<?>>, Pool<Kryo>> kryoPools = new ConcurrentHashMap<>();
+    private final Map<List<LegacyFormat<?>>, Pool<VersionedKryo>> kryoPools =
+            new ConcurrentHashMap<>();
 
     private final Pool<Output> outputPool =
             new Pool<>(true, false, POOL_SIZE) {
@@ -51,13 +51,13 @@ public final class KryoCodec {
         factory = new KryoFactory(types, actorRefResolver, classLoader);
     }
 
-    private Pool<Kryo> poolFor(List<LegacyFormat<?>> legacyFormats) {
+    private Pool<VersionedKryo> poolFor(List<LegacyFormat<?>> legacyFormats) {
         return kryoPools.computeIfAbsent(
                 legacyFormats,
                 _ ->
                         new Pool<>(true, false, POOL_SIZE) {
                             @Override
-                            protected Kryo create() {
+                            protected VersionedKryo create() {
                                 var kryo = factory.create();
                                 legacyFormats.forEach(format -> format.installIn(kryo));
                                 return kryo;
@@ -86,8 +86,7 @@ public final class KryoCodec {
      * form.
      */
     public String manifest(Object object) {
-        return types.toWireValue(object)
-                .manifest()
+        return types.manifestToWrite(object)
                 .orElseThrow(() ->
                         new IllegalArgumentException(
                                 "%s is not registered. Add it as a persisted type or a message type to a KryoTypes class in belay.kryo.types"
@@ -104,7 +103,9 @@ public final class KryoCodec {
      * current type on reading. Returns false for all message manifests.
      */
     public boolean isLegacyManifest(String manifest) {
-        return types.findEntry(manifest).map(TypeTable.ManifestEntry::needsUpcast).orElse(false);
+        return types.findFormat(manifest)
+                .filter(format -> format.entry().needsUpcast())
+                .isPresent();
     }
 
     /**
@@ -124,7 +125,8 @@ public final class KryoCodec {
      *     that some nodes might be unable to read it
      */
     public byte[] toBytes(Object object) {
-        int currentVersion = clusterVersion.getAsInt();
+        // A starting node reports the first version until it has read the cluster log.
+        int currentVersion = Math.max(ClusterVersion.OLDEST, clusterVersion.getAsInt());
         if (currentVersion < ClusterVersion.NEWEST
                 && types.requiredVersion(object) > currentVersion) {
             throw new IllegalStateException(
@@ -138,17 +140,18 @@ public final class KryoCodec {
     }
 
     public byte[] toBytes(Object object, String manifest) {
-        var pool =
-                poolFor(
-                        types.findEntry(manifest)
-                                .map(TypeTable.ManifestEntry::legacyFormats)
-                                .orElse(List.of()));
+        var format =
+                types.findFormat(manifest)
+                        .orElseThrow(
+                                () -> new IllegalArgumentException("Unknown manifest " + manifest));
+        var pool = poolFor(format.entry().legacyFormats());
         var kryo = pool.obtain();
+        kryo.setLayoutVersion(format.layoutVersion());
         var out = outputPool.obtain();
         boolean succeeded = false;
         try {
             out.reset();
-            kryo.writeObject(out, types.toWireValue(object).value());
+            kryo.writeObject(out, types.valueToWrite(object));
             succeeded = true;
             return out.toBytes();
         } catch (RuntimeException e) {
@@ -173,24 +176,26 @@ public final class KryoCodec {
      *     object of its type
      */
     public Object fromBytes(byte[] bytes, String manifest) throws NotSerializableException {
-        var entry =
-                types.findEntry(manifest)
+        var format =
+                types.findFormat(manifest)
                         .orElseThrow(() ->
                                 new NotSerializableException(
                                         "Unknown manifest '%s': either a newer version wrote it, or its type is missing from belay.kryo.types"
                                                 .formatted(manifest)));
-        var object = read(bytes, manifest, entry);
+        var object = read(bytes, manifest, format);
         try {
-            return entry.toCurrent().apply(object);
+            return format.entry().toCurrent().apply(object);
         } catch (RuntimeException e) {
             throw deserializationError(manifest, "upcaster failed: " + e.getMessage(), e);
         }
     }
 
-    private Object read(byte[] bytes, String manifest, TypeTable.ManifestEntry entry)
+    private Object read(byte[] bytes, String manifest, TypeTable.Format format)
             throws NotSerializableException {
+        var entry = format.entry();
         var pool = poolFor(entry.legacyFormats());
         var kryo = pool.obtain();
+        kryo.setLayoutVersion(format.layoutVersion());
         var in = new Input(bytes);
         Object object;
         try {

@@ -1,7 +1,6 @@
 package dev.belay.persistence.kryo;
 
 import com.esotericsoftware.kryo.Kryo;
-import com.esotericsoftware.kryo.Registration;
 import com.esotericsoftware.kryo.serializers.OptionalSerializers.OptionalSerializer;
 import com.esotericsoftware.kryo.serializers.TimeSerializers.DurationSerializer;
 import com.esotericsoftware.kryo.serializers.TimeSerializers.InstantSerializer;
@@ -44,8 +43,8 @@ final class KryoFactory {
         this.classLoader = classLoader;
     }
 
-    Kryo create() {
-        var kryo = new InterfaceAwareKryo();
+    VersionedKryo create() {
+        var kryo = new VersionedKryo(types.formats());
         kryo.setClassLoader(classLoader);
         kryo.setRegistrationRequired(true);
         kryo.setReferences(false);
@@ -67,34 +66,10 @@ final class KryoFactory {
     private void register(Kryo kryo, int id, Class<?> type) {
         if (type.isEnum()) {
             kryo.register(type, new ValueSerializers.EnumSerializer(type), id);
+        } else if (types.formats().isExtensible(type)) {
+            kryo.register(type, ExtensibleRecordSerializer.INSTANCE, id);
         } else {
-            var extensibleSerializer = types.extensibleSerializer(type);
-            kryo.register(
-                    type,
-                    extensibleSerializer.isPresent()
-                            ? extensibleSerializer.get()
-                            : SortedRecordSerializer.INSTANCE,
-                    id);
-        }
-    }
-
-    /**
-     * A Kryo that looks up collections and actor references by interface, so that their
-     * implementation classes need no registration.
-     */
-    private static final class InterfaceAwareKryo extends Kryo {
-        private static final List<Class<?>> INTERFACES =
-                List.of(List.class, Set.class, Map.class, ActorRef.class);
-
-        @Override
-        @SuppressWarnings("rawtypes") // The overridden method has a raw parameter type.
-        public Registration getRegistration(Class type) {
-            for (var supertype : INTERFACES) {
-                if (supertype.isAssignableFrom(type)) {
-                    return super.getRegistration(supertype);
-                }
-            }
-            return super.getRegistration(type);
+            kryo.register(type, SortedRecordSerializer.INSTANCE, id);
         }
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.Since;
 import java.util.Optional;
 import java.util.function.Function;
 
@@ -19,10 +20,10 @@ public interface KryoTypes {
     void register(Registry registry);
 
     /** The cluster version that introduced a type, as declared by {@link Registry#since}. */
-    record Since(int version) {}
+    record Introduction(int version) {}
 
-    static Since since(int version) {
-        return new Since(version);
+    static Introduction since(int version) {
+        return new Introduction(version);
     }
 
     /**
@@ -32,15 +33,15 @@ public interface KryoTypes {
      */
     interface Registry {
         /**
-         * Registers a stored event or snapshot. A persisted record must never change once released.
-         * A new format needs a new record with the next number in its manifest, and the old format
-         * is read through {@link #upcast}.
+         * Registers a stored event or snapshot. A released record may only gain {@link Since}
+         * components. Any other change needs a new record with the next number in its manifest, and
+         * the old format is read through {@link #upcast}.
          *
          * @param manifest the versioned name in storage, such as {@code vm.Created/1}
          */
         void persisted(int id, String manifest, Class<?> type);
 
-        default void persisted(int id, String manifest, Class<?> type, Since since) {
+        default void persisted(int id, String manifest, Class<?> type, Introduction since) {
             persisted(id, manifest, type);
             since(since.version(), type);
         }
@@ -57,41 +58,47 @@ public interface KryoTypes {
                 int id,
                 String manifest,
                 Class<?> type,
-                Since since,
+                Introduction since,
                 LegacyFormat<?>... legacyFormats) {
             message(id, manifest, type, legacyFormats);
             since(since.version(), type);
         }
 
         /**
-         * Registers a type that occurs only inside other types. A type that occurs inside a
-         * persisted type must never change once released.
+         * Registers a type that occurs only inside other types. Once released, a record may only
+         * gain {@link Since} components.
          */
         void nested(int id, Class<?> type);
 
-        default void nested(int id, Class<?> type, Since since) {
+        default void nested(int id, Class<?> type, Introduction since) {
             nested(id, type);
             since(since.version(), type);
         }
 
         /**
-         * Registers a nested record that gains components in later versions. New components must be
-         * added at the end, and do not change the manifests of the enclosing types.
+         * Registers a nested record that was released with a component count in its bytes. New
+         * records use {@link #nested}, which can grow just as well.
          *
          * @param defaults provides the values of components that are missing from older data; these
          *     values must never change
-         * @param initialComponentCount the number of components in the first cluster version
-         * @param laterComponentCounts the number of components in the second cluster version, the
-         *     third, and so on. The last number applies to all later versions, and must match the
-         *     current record.
          */
-        <R extends Record> void extensible(
-                int id, R defaults, int initialComponentCount, int... laterComponentCounts);
+        void extensible(int id, Record defaults);
+
+        /**
+         * Specifies the value of a {@link Since} component in data that lacks it. Once released,
+         * the function must never change, because writers omit the value that it returns.
+         *
+         * @param wireName the component's wire name
+         * @param derivation must be pure, must not throw, and must read only older components. This
+         *     and later ones may still be empty or null.
+         */
+        <R extends Record> void derive(
+                Class<R> type, String wireName, Function<R, Object> derivation);
 
         /**
          * Declares the types and enum constants that a cluster version introduces. Such records and
-         * constants cannot be stored or sent until the cluster has reached that version. Declaring
-         * an enum class does not restrict its constants.
+         * constants cannot be stored or sent until the cluster has reached that version. An enum
+         * class stands for all its constants.
          *
          * @param additions registered classes, or constants of registered enums
          */

@@ -61,9 +61,15 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
         var positions = layout.positionsInWireNameOrder(componentNames);
         return new LegacyFormat<>(
                 (Class<R>) defaults.getClass(),
-                (kryo, in) ->
-                        (R) readComponents(kryo, in, layout, positions, layout.values(defaults)),
-                (kryo, out, object) -> writeComponents(kryo, out, layout, positions, object));
+                (kryo, in) -> {
+                    var values = layout.values(defaults);
+                    readComponents(kryo, in, layout, positions, positions.length, values);
+                    return (R)
+                            VersionedKryo.formatOf(kryo, defaults.getClass())
+                                    .create(values, layout.originalCount());
+                },
+                (kryo, out, object) ->
+                        writeComponents(kryo, out, layout, positions, positions.length, object));
     }
 
     /**

@@ -34,19 +34,17 @@ import dev.belay.model.spec.ProtectionLevel;
 public final class ModelTypes implements KryoTypes {
     @Override
     public void register(Registry registry) {
-        // An extensible record can gain components over time. The last arguments of its
-        // registration are its component counts in cluster versions 1, 2, and so on. "since" gives
-        // the cluster version that introduced a type or constant.
+        // "since" gives the cluster version that introduced a type or constant.
         registry.nested(100, VmName.class);
         registry.nested(101, ServerName.class);
         registry.nested(102, Epoch.class);
         registry.nested(103, Incarnation.class);
         registry.nested(104, ReplicaId.class);
-        registry.extensible(105, SerializationDefaults.SPEC, 11, 17, 25, 29);
-        registry.extensible(106, SerializationDefaults.DISK, 6, 7, 9);
-        registry.extensible(107, SerializationDefaults.NIC, 3, 4, 7);
-        registry.extensible(108, SerializationDefaults.BOOT, 3);
-        registry.extensible(109, SerializationDefaults.PLACEMENT, 3, 3, 4);
+        registry.extensible(105, SerializationDefaults.SPEC);
+        registry.extensible(106, SerializationDefaults.DISK);
+        registry.extensible(107, SerializationDefaults.NIC);
+        registry.extensible(108, SerializationDefaults.BOOT);
+        registry.extensible(109, SerializationDefaults.PLACEMENT);
         registry.nested(110, ProtectionLevel.class);
         registry.nested(111, DesiredState.class);
         registry.nested(112, DiskKind.class);
@@ -54,7 +52,7 @@ public final class ModelTypes implements KryoTypes {
         registry.nested(114, PairAddress.NicPorts.class);
         registry.nested(115, LeaseTerms.class);
         registry.nested(116, PairPurpose.class);
-        registry.extensible(117, SerializationDefaults.SHUTDOWN, 2);
+        registry.extensible(117, SerializationDefaults.SHUTDOWN);
         registry.nested(118, OnPowerOff.class);
         registry.nested(119, GuestOs.class);
         registry.nested(120, DiskBus.class);
@@ -63,7 +61,7 @@ public final class ModelTypes implements KryoTypes {
         registry.nested(123, Firmware.class);
         registry.nested(124, CloudInit.class);
         registry.nested(125, CloudNetwork.class);
-        registry.extensible(126, Hardware.UNSPECIFIED, 6, 6, 6, 7);
+        registry.extensible(126, Hardware.UNSPECIFIED);
         registry.nested(127, Ipv6.class);
         registry.nested(128, AdoptedDomain.class);
         registry.nested(129, AdoptedDomain.Driver.class);

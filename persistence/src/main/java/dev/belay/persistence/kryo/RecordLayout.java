@@ -1,6 +1,8 @@
 package dev.belay.persistence.kryo;
 
 import com.esotericsoftware.kryo.KryoException;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.model.Since;
 import dev.belay.model.WireNames;
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Constructor;
@@ -8,11 +10,13 @@ import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
  * Provides cached reflective access to a record's components. A component's position is its index
  * in the declaration, and its wire name is its name in serialized data (see {@link WireNames}).
+ * Components with {@link Since} are additions.
  */
 final class RecordLayout {
     private static final ClassValue<RecordLayout> CACHE =
@@ -26,7 +30,12 @@ final class RecordLayout {
     private final List<String> wireNames;
     private final Method[] accessors;
     private final Constructor<?> constructor;
-    private final int[] positionsInWireNameOrder;
+
+    /** The cluster version that added each component. The values never decrease. */
+    private final int[] versions;
+
+    private final int originalCount;
+    private final int[] serializedOrder;
 
     private RecordLayout(Class<?> type) {
         var components = type.getRecordComponents();
@@ -43,7 +52,31 @@ final class RecordLayout {
             throw new IllegalStateException(type + " is not a record", e);
         }
         constructor.setAccessible(true);
-        positionsInWireNameOrder = positionsInWireNameOrder(wireNames);
+        versions = Stream.of(components).mapToInt(RecordLayout::versionOf).toArray();
+        for (int i = 0; i < versions.length; i++) {
+            if (versions[i] < versionWithCount(i) || versions[i] > ClusterVersion.NEWEST) {
+                throw new IllegalArgumentException(
+                        "The component '%s' of %s needs @Since with a version from %d to %d. Add new components at the end"
+                                .formatted(
+                                        wireNames.get(i),
+                                        type.getName(),
+                                        versionWithCount(i),
+                                        ClusterVersion.NEWEST));
+            }
+        }
+        originalCount = countInVersion(ClusterVersion.FIRST);
+        serializedOrder =
+                IntStream.concat(
+                                IntStream.of(
+                                        positionsInWireNameOrder(
+                                                wireNames.subList(0, originalCount))),
+                                IntStream.range(originalCount, versions.length))
+                        .toArray();
+    }
+
+    private static int versionOf(RecordComponent component) {
+        var since = component.getAnnotation(Since.class);
+        return since == null ? ClusterVersion.FIRST : since.value();
     }
 
     static RecordLayout of(Class<?> type) {
@@ -58,9 +91,39 @@ final class RecordLayout {
         return accessors[position].getReturnType();
     }
 
-    /** The caller must not modify the array. */
-    int[] positionsInWireNameOrder() {
-        return positionsInWireNameOrder;
+    List<String> wireNames() {
+        return wireNames;
+    }
+
+    /** Returns the number of components that are not additions. */
+    int originalCount() {
+        return originalCount;
+    }
+
+    boolean hasAdditions() {
+        return originalCount < versions.length;
+    }
+
+    /** Returns the number of components that the record has in a cluster version. */
+    int countInVersion(int version) {
+        int count = versions.length;
+        while (count > 0 && versions[count - 1] > version) {
+            count--;
+        }
+        return count;
+    }
+
+    /** Returns the first cluster version in which the record has at least this many components. */
+    int versionWithCount(int count) {
+        return count == 0 ? ClusterVersion.FIRST : versions[count - 1];
+    }
+
+    /**
+     * Returns the positions of the original components in the order of their wire names, and then
+     * those of the additions. The caller must not modify the array.
+     */
+    int[] serializedOrder() {
+        return serializedOrder;
     }
 
     int[] positionsInWireNameOrder(List<String> names) {

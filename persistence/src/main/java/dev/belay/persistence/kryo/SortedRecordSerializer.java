@@ -9,6 +9,9 @@ import com.esotericsoftware.kryo.io.Output;
  * Writes a record's components in the alphabetical order of their wire names, which stay the same
  * when a component is renamed in Java. Kryo's own record serializer uses the same format, but sorts
  * by Java name.
+ *
+ * <p>Additions follow in declaration order, up to the version in the manifest's suffix. Without a
+ * suffix, there are none, and the bytes are those of the released record.
  */
 final class SortedRecordSerializer extends Serializer<Object> {
     static final SortedRecordSerializer INSTANCE = new SortedRecordSerializer();
@@ -19,21 +22,27 @@ final class SortedRecordSerializer extends Serializer<Object> {
 
     @Override
     public void write(Kryo kryo, Output out, Object record) {
-        var layout = RecordLayout.of(record.getClass());
-        writeComponents(kryo, out, layout, layout.positionsInWireNameOrder(), record);
+        var layout = VersionedKryo.formatOf(kryo, record.getClass()).layout();
+        int count = layout.countInVersion(VersionedKryo.layoutVersionOf(kryo));
+        writeComponents(kryo, out, layout, layout.serializedOrder(), count, record);
     }
 
     @Override
     public Object read(Kryo kryo, Input in, Class<?> type) {
-        var layout = RecordLayout.of(type);
-        var values = new Object[layout.componentCount()];
-        return readComponents(kryo, in, layout, layout.positionsInWireNameOrder(), values);
+        var format = VersionedKryo.formatOf(kryo, type);
+        var layout = format.layout();
+        int count = layout.countInVersion(VersionedKryo.layoutVersionOf(kryo));
+        var values = format.defaults();
+        readComponents(kryo, in, layout, layout.serializedOrder(), count, values);
+        return format.create(values, count);
     }
 
+    /** Writes the components at the first {@code count} of the positions. */
     static void writeComponents(
-            Kryo kryo, Output out, RecordLayout layout, int[] positions, Object record) {
+            Kryo kryo, Output out, RecordLayout layout, int[] positions, int count, Object record) {
         var values = layout.values(record);
-        for (int position : positions) {
+        for (int i = 0; i < count; i++) {
+            int position = positions[i];
             var type = layout.componentType(position);
             if (type.isPrimitive()) {
                 kryo.writeObject(out, values[position]);
@@ -45,13 +54,11 @@ final class SortedRecordSerializer extends Serializer<Object> {
         }
     }
 
-    /**
-     * Reads the components at the given positions into {@code values}, and creates the record. The
-     * caller must fill all other positions with defaults.
-     */
-    static Object readComponents(
-            Kryo kryo, Input in, RecordLayout layout, int[] positions, Object[] values) {
-        for (int position : positions) {
+    /** Reads the components at the first {@code count} of the positions into {@code values}. */
+    static void readComponents(
+            Kryo kryo, Input in, RecordLayout layout, int[] positions, int count, Object[] values) {
+        for (int i = 0; i < count; i++) {
+            int position = positions[i];
             var type = layout.componentType(position);
             if (type.isPrimitive()) {
                 values[position] = kryo.readObject(in, type);
@@ -61,6 +68,5 @@ final class SortedRecordSerializer extends Serializer<Object> {
                 values[position] = kryo.readClassAndObject(in);
             }
         }
-        return layout.create(values);
     }
 }

@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The validated registrations of all {@link KryoTypes}. The table does not change after {@link #of}
@@ -16,6 +17,9 @@ import java.util.function.Function;
  */
 final class TypeTable implements KryoTypes.Registry {
     private static final int MIN_ID = 100;
+
+    /** Separates a manifest from the layout version, if that is not the first. */
+    private static final char LAYOUT_SEPARATOR = '@';
 
     /** Describes how to deserialize data that has a given manifest (format name). */
     record ManifestEntry(
@@ -27,14 +31,18 @@ final class TypeTable implements KryoTypes.Registry {
     private final Map<Integer, Class<?>> classesById = new LinkedHashMap<>();
     private final Map<Class<?>, String> manifestsByClass = new LinkedHashMap<>();
     private final Map<Class<?>, String> legacyManifestsByClass = new LinkedHashMap<>();
-    private final VersionRequirements versionRequirements = new VersionRequirements();
+    private final RecordFormats formats = new RecordFormats();
+    private final VersionRequirements versionRequirements = new VersionRequirements(formats);
     private final Map<String, ManifestEntry> entriesByManifest = new LinkedHashMap<>();
     private final Set<String> persistedManifests = new TreeSet<>();
 
     private final Map<String, Function<Object, Optional<?>>> wireConverters = new LinkedHashMap<>();
 
-    /** The value that is actually serialized for an object, and its manifest. */
-    record WireValue(Optional<String> manifest, Object value) {}
+    /** The value that is actually serialized for an object, and its manifest without a suffix. */
+    private record WireValue(@Nullable String manifest, Object value) {}
+
+    /** A manifest's entry, and the layout version in its suffix. */
+    record Format(ManifestEntry entry, int layoutVersion) {}
 
     private TypeTable() {}
 
@@ -75,6 +83,10 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     private void addEntry(String manifest, ManifestEntry entry) {
+        if (manifest.indexOf(LAYOUT_SEPARATOR) >= 0) {
+            throw new IllegalArgumentException(
+                    "Manifest '%s' must not contain '%c'".formatted(manifest, LAYOUT_SEPARATOR));
+        }
         var existing = entriesByManifest.putIfAbsent(manifest, entry);
         if (existing != null) {
             throw new IllegalArgumentException(
@@ -107,12 +119,15 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     @Override
-    public <R extends Record> void extensible(
-            int id, R defaults, int initialComponentCount, int... laterComponentCounts) {
+    public void extensible(int id, Record defaults) {
         nested(id, defaults.getClass());
-        versionRequirements.addExtensibleSerializer(
-                new ExtensibleRecordSerializer<>(
-                        defaults, initialComponentCount, laterComponentCounts));
+        formats.addExtensible(defaults);
+    }
+
+    @Override
+    public <R extends Record> void derive(
+            Class<R> type, String wireName, Function<R, Object> derivation) {
+        formats.addDerivation(type, wireName, record -> derivation.apply(type.cast(record)));
     }
 
     @Override
@@ -185,39 +200,71 @@ final class TypeTable implements KryoTypes.Registry {
         wireConverters.put(manifest, toWire::apply);
     }
 
-    WireValue toWireValue(Object object) {
+    private WireValue toWireValue(Object object) {
         for (var converter : wireConverters.entrySet()) {
             var wireValue = converter.getValue().apply(object);
             if (wireValue.isPresent()) {
-                return new WireValue(Optional.of(converter.getKey()), wireValue.get());
+                return new WireValue(converter.getKey(), wireValue.get());
             }
         }
-        return new WireValue(manifestToWrite(object), object);
+        return new WireValue(manifestsByClass.get(object.getClass()), object);
+    }
+
+    /** Returns the value that is actually serialized for the object. */
+    Object valueToWrite(Object object) {
+        return toWireValue(object).value();
     }
 
     /**
-     * Returns the type's legacy manifest if it has one and nodes at the first cluster version can
-     * read the object. Otherwise returns the current manifest.
+     * Returns the manifest of the oldest format that can hold the object, or empty if its type is
+     * not registered. The result must not depend on the cluster version, which may rise between
+     * Pekko's requests for the manifest and for the bytes.
      */
-    private Optional<String> manifestToWrite(Object object) {
-        var legacyManifest = legacyManifestsByClass.get(object.getClass());
-        return legacyManifest != null
-                        && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST
-                ? Optional.of(legacyManifest)
-                : Optional.ofNullable(manifestsByClass.get(object.getClass()));
+    Optional<String> manifestToWrite(Object object) {
+        var wire = toWireValue(object);
+        var type = wire.value().getClass();
+        var legacyManifest = legacyManifestsByClass.get(type);
+        if (wire.manifest() == null
+                || (legacyManifest == null && !versionRequirements.hasSeveralLayouts(type))) {
+            return Optional.ofNullable(wire.manifest());
+        }
+        var required = versionRequirements.inspect(wire.value());
+        if (legacyManifest != null && required.clusterVersion() == ClusterVersion.FIRST) {
+            return Optional.of(legacyManifest);
+        }
+        return Optional.of(
+                required.layoutVersion() == ClusterVersion.FIRST
+                        ? wire.manifest()
+                        : wire.manifest() + LAYOUT_SEPARATOR + required.layoutVersion());
     }
 
     /** Returns the lowest cluster version in which all nodes can read the object. */
     int requiredVersion(Object object) {
-        return versionRequirements.requiredVersion(toWireValue(object).value());
+        return versionRequirements.inspect(valueToWrite(object)).clusterVersion();
     }
 
-    Optional<ExtensibleRecordSerializer<?>> extensibleSerializer(Class<?> type) {
-        return versionRequirements.extensibleSerializer(type);
+    RecordFormats formats() {
+        return formats;
     }
 
-    Optional<ManifestEntry> findEntry(String manifest) {
-        return Optional.ofNullable(entriesByManifest.get(manifest));
+    /** Returns empty if this build does not know the manifest or its layout version. */
+    Optional<Format> findFormat(String manifest) {
+        var entry = entriesByManifest.get(manifest);
+        if (entry != null) {
+            return Optional.of(new Format(entry, ClusterVersion.FIRST));
+        }
+        int separator = manifest.indexOf(LAYOUT_SEPARATOR);
+        var suffix = manifest.substring(separator + 1);
+        for (int version = ClusterVersion.NEWEST;
+                separator >= 0 && version > ClusterVersion.FIRST;
+                version--) {
+            if (suffix.equals(Integer.toString(version))) {
+                int layoutVersion = version;
+                return Optional.ofNullable(entriesByManifest.get(manifest.substring(0, separator)))
+                        .map(found -> new Format(found, layoutVersion));
+            }
+        }
+        return Optional.empty();
     }
 
     /** Returns all manifests that may occur in storage, including legacy manifests. */

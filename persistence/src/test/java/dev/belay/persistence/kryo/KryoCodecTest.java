@@ -3,11 +3,11 @@ package dev.belay.persistence.kryo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
@@ -239,27 +239,25 @@ class KryoCodecTest {
 
     record Town(String name, int people) {}
 
-    record ExtendedTown(String name, int people, Optional<String> mayor, List<String> streets) {}
+    record ExtendedTown(
+            String name,
+            int people,
+            @Since(2) Optional<String> mayor,
+            @Since(3) List<String> streets) {}
 
     record TownList(List<Object> towns) {}
 
-    /**
-     * Returns a codec whose town record is extensible: later cluster versions may append
-     * components. Version 1 has two components.
-     *
-     * @param laterComponentCounts the number of components in each later version
-     */
-    private static KryoCodec townCodec(Record defaults, int... laterComponentCounts) {
+    private static KryoCodec townCodec(Record defaults) {
         return KryoCodec.of(
                 List.of(registry -> {
                     registry.persisted(1110, "test.TownList/1", TownList.class);
-                    registry.extensible(1111, defaults, 2, laterComponentCounts);
+                    registry.extensible(1111, defaults);
                 }));
     }
 
     private static final KryoCodec OLD_NODE_CODEC = townCodec(new Town("", 0));
     private static final KryoCodec NEW_NODE_CODEC =
-            townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 4);
+            townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")));
 
     @Test
     void extensibleRecordUsesDefaultsForMissingComponents() throws Exception {
@@ -303,8 +301,7 @@ class KryoCodecTest {
 
     @Test
     void addedComponentRequiresVersionThatIntroducedIt() {
-        var codec =
-                townCodec(new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")), 3, 4);
+        var codec = NEW_NODE_CODEC;
         var mayor = Optional.of("Ada");
 
         assertThat(codec.requiredVersion(new TownList(List.of(extendedTownWithDefaults("Ulm", 9)))))
@@ -319,13 +316,17 @@ class KryoCodecTest {
     }
 
     @Test
-    void rejectsRegistrationWithOutdatedComponentCount() {
-        assertThatThrownBy(() ->
-                        townCodec(
-                                new ExtendedTown("", 0, Optional.empty(), List.of("Main Street")),
-                                3))
-                .hasMessageContainingAll("ExtendedTown", "3 components", "has 4")
-                .hasMessageContaining("cluster version " + ClusterVersion.NEWEST);
+    void constantRequiresVersionOfItsEnum() {
+        var codec =
+                KryoCodec.of(
+                        List.of(registry -> {
+                            registry.message(1003, "test.ObjectHolder", ObjectHolder.class);
+                            registry.nested(1012, Color.class, KryoTypes.since(3));
+                            registry.since(4, Color.GREEN);
+                        }));
+
+        assertThat(codec.requiredVersion(new ObjectHolder(Color.RED))).isEqualTo(3);
+        assertThat(codec.requiredVersion(new ObjectHolder(Color.GREEN))).isEqualTo(4);
     }
 
     @Test
@@ -362,7 +363,7 @@ class KryoCodecTest {
                 KryoCodec.of(
                         List.of(registry -> {
                             registry.persisted(1120, "test.TownHolder/2", NewTownHolder.class);
-                            registry.extensible(1121, defaults, 4);
+                            registry.extensible(1121, defaults);
                             registry.upcast(
                                     "test.TownHolder/1",
                                     NewTownHolder.class,
@@ -391,7 +392,7 @@ class KryoCodecTest {
                 KryoCodec.of(
                         List.of(registry -> {
                             registry.persisted(1120, "test.TownHolder/2", NewTownHolder.class);
-                            registry.extensible(1121, defaults, 2, 4);
+                            registry.extensible(1121, defaults);
                             registry.upcast(
                                     "test.TownHolder/1",
                                     NewTownHolder.class,

@@ -61,7 +61,7 @@ class RenamedComponentTest {
         var codec =
                 KryoCodec.of(
                         List.of(registry -> {
-                            registry.extensible(1000, defaults, 2);
+                            registry.extensible(1000, defaults);
                             registry.message(1001, "test.Envelope", Envelope.class, legacy);
                         }));
 

@@ -11,6 +11,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
@@ -32,9 +33,8 @@ import java.util.stream.Stream;
  * is the VM's process on one server. A second server may hold a lockstep secondary or a mirror (a
  * copy of only the disks).
  *
- * <p>This record and its nested records are stored in Pekko Persistence snapshots, so add new
- * record components only at the end. If a stored VM lacks a new component, it gets the value from
- * {@link #create}.
+ * <p>This record and its nested records are stored in Pekko Persistence snapshots, so a new
+ * component needs {@link Since}. If a stored VM lacks it, it gets the value from {@link #create}.
  *
  * @param epoch the sequence number of the latest replica
  * @param jobs the long-running jobs that are reading the VM's disks
@@ -49,10 +49,10 @@ public record Vm(
         @WireName("copies") DiskState diskState,
         @WireName("second") PeerState peerState,
         @WireName("trouble") Optional<Problem> problem,
-        List<DiskJob> jobs,
-        SharedDiskStatus sharedDisks,
-        Optional<PendingChange> pendingChange,
-        Epoch nicsReconnectedAt)
+        @Since(4) List<DiskJob> jobs,
+        @Since(4) SharedDiskStatus sharedDisks,
+        @Since(4) Optional<PendingChange> pendingChange,
+        @Since(4) Epoch nicsReconnectedAt)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -92,9 +92,9 @@ public record Vm(
             VmSpec spec,
             DesiredState desired,
             boolean deleting,
-            @WireName("place") Optional<ServerName> migrationTarget,
-            @WireName("growing") boolean resizingDisks,
-            Optional<Revert> revert)
+            @Since(2) @WireName("place") Optional<ServerName> migrationTarget,
+            @Since(3) @WireName("growing") boolean resizingDisks,
+            @Since(3) Optional<Revert> revert)
             implements VmIntentBuilder.With {
         public Intent(
                 VmSpec spec,
