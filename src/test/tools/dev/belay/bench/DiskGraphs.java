@@ -253,15 +253,10 @@ final class DiskGraphs implements AutoCloseable {
                 .sum();
     }
 
-    /**
-     * Measures checksum throughput. The second argument of {@code DiskChecksums.of} is a hash key
-     * that also selects the algorithm: an even key selects the current one, and an odd key that of
-     * Belay 0.2.0 (MD5 without read-ahead).
-     */
-    double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
+    double checksumMibPerSecond() throws IOException {
         renewLease();
         long startNanos = System.nanoTime();
-        DiskChecksums.of(localDiskFile(), useCurrentAlgorithm ? 2 : 1, (_, _) -> {}).close();
+        DiskChecksums.of(localDiskFile(), 2, (_, _) -> {}).close();
         return SIZE_MIB * 1e9 / (System.nanoTime() - startNanos);
     }
 

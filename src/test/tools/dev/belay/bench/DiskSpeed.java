@@ -90,16 +90,14 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                     measureWorkload(graphs, workload, roundCount, rows);
                 }
                 result.rows.addAll(rows);
-                double sequentialMd5Rate = graphs.checksumMibPerSecond(false);
-                double checksumRate = graphs.checksumMibPerSecond(true);
+                double checksumRate = graphs.checksumMibPerSecond();
                 result.notes.add(
                         String.format(
                                 Locale.ROOT,
-                                "%s file: %s; checksums at %.0f MiB/s, %.1f times as fast as sequential MD5",
+                                "%s file: %s; checksums at %.0f MiB/s",
                                 fileKind,
                                 extents,
-                                checksumRate,
-                                checksumRate / sequentialMd5Rate));
+                                checksumRate));
             }
         }
         return result;

@@ -38,10 +38,7 @@ public final class DiskChecksums implements AutoCloseable {
     private static final int BUFFER_BYTES = 1024 * 1024;
     private static final int ALIGNMENT = 4096;
 
-    /**
-     * Several threads keep the disk busy, because some read while others hash. If the algorithm is
-     * MD5, which is CPU-intensive, each disk gets only one thread.
-     */
+    /** Several threads keep the disk busy, because some read while others hash. */
     private static final int READER_THREADS = 4;
 
     /** All disks share this pool, so that many concurrent resyncs do not overload the server. */
@@ -120,8 +117,8 @@ public final class DiskChecksums implements AutoCloseable {
      * Hashes the file, using the same cache mode as the QEMU storage daemon. If the daemon writes
      * to a chunk meanwhile, that chunk's hash is meaningless.
      *
-     * @param key the hash key, which also selects the algorithm (XXH64 or MD5). Both servers must
-     *     use the same key, and must not reuse it for other copies. See {@link ChunkHash}.
+     * @param key the hash key. Both servers must use the same key, and must not reuse it for other
+     *     copies. See {@link ChunkHash}.
      */
     public static DiskChecksums of(Path path, long key, ProgressListener listener)
             throws IOException {
@@ -175,9 +172,7 @@ public final class DiskChecksums implements AutoCloseable {
             for (int index = dataChunks.nextSetBit(0);
                     index >= 0;
                     index = dataChunks.nextSetBit(index + 1)) {
-                while (unsubmittedChunks.hasNext()
-                        && inFlight.size()
-                                < (ChunkHash.selectsXxh64(key) ? 4 * READER_THREADS : 1)) {
+                while (unsubmittedChunks.hasNext() && inFlight.size() < 4 * READER_THREADS) {
                     long from = unsubmittedChunks.nextInt() * chunkSize;
                     inFlight.add(
                             POOL.submit(() ->
@@ -247,7 +242,7 @@ public final class DiskChecksums implements AutoCloseable {
                     file,
                     range,
                     arena.allocate(bufferBytes, ALIGNMENT).asByteBuffer(),
-                    ChunkHash.create(key));
+                    new ChunkHash(key));
         }
     }
 
@@ -268,7 +263,7 @@ public final class DiskChecksums implements AutoCloseable {
     }
 
     private static byte[] hashOfZeros(long length, long key) {
-        var hash = ChunkHash.create(key);
+        var hash = new ChunkHash(key);
         try (var arena = Arena.ofConfined()) {
             var zeros = arena.allocate(Math.min(length, BUFFER_BYTES)).asByteBuffer();
             for (long remaining = length; remaining > 0; remaining -= BUFFER_BYTES) {

@@ -19,7 +19,7 @@ import java.util.BitSet;
  *              ID of the completed request, or 0
  *              disk size and chunk size
  *              bytes read so far, and total bytes to read
- *              1 if the peer supports the fast hash (XXH64), which is used for even request IDs
+ *              always 1; without it, Belay 0.4.0 would expect MD5 instead of XXH64
  *              a counter that changes while the peer is working
  *              1 while the sync is queued on the peer
  *  block 2…  checksums
@@ -149,7 +149,6 @@ public final class ChecksumExchangeFile implements AutoCloseable {
             long chunkSize,
             long doneBytes,
             long totalBytes,
-            boolean hasFastHash,
             long activityCounter,
             boolean isQueued) {
         static ResponseHeader parse(byte[] content) throws IOException {
@@ -157,16 +156,15 @@ public final class ChecksumExchangeFile implements AutoCloseable {
                 throw new IOException(
                         "only " + content.length + " bytes of checksum data were received");
             }
-            var header = ByteBuffer.wrap(content, BLOCK_BYTES, BLOCK_BYTES);
+            var header = ByteBuffer.wrap(content, BLOCK_BYTES, BLOCK_BYTES).asLongBuffer();
             return new ResponseHeader(
-                    header.getLong(),
-                    header.getLong(),
-                    header.getLong(),
-                    header.getLong(),
-                    header.getLong(),
-                    header.getLong() == 1,
-                    header.getLong(),
-                    header.getLong() == 1);
+                    header.get(0),
+                    header.get(1),
+                    header.get(2),
+                    header.get(3),
+                    header.get(4),
+                    header.get(6),
+                    header.get(7) == 1);
         }
 
         /**

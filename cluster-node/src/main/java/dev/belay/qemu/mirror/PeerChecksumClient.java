@@ -33,10 +33,10 @@ public final class PeerChecksumClient {
     private final List<Integer> diskIndexes;
 
     /**
-     * A random ID that also serves as the hash key. An even ID selects XXH64, which is faster than
-     * MD5. If the peer does not support XXH64, the ID is changed to an odd number.
+     * A random ID that also serves as the hash key. It must be even, because Belay 0.4.0 answers an
+     * odd one with MD5 hashes.
      */
-    private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
+    private final long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
 
     private Map<Integer, ChunkSet> selections = Map.of();
 
@@ -65,8 +65,8 @@ public final class PeerChecksumClient {
                 Await.sleepMillis(QUEUE_POLL_MILLIS);
             }
         } catch (IOException _) {
-            // A failure is ignored. Either the peer runs an older Belay version without a queue, or
-            // it is down and the sync itself will report the error.
+            // A failure is ignored. Either the peer offers no checksums, or it is down and the sync
+            // itself will report the error.
         }
     }
 
@@ -89,17 +89,13 @@ public final class PeerChecksumClient {
             if (header.diskSize() != Files.size(localDiskFile(diskIndex))) {
                 throw new IOException("the copies of disk %d differ in size".formatted(diskIndex));
             }
-            requestId |= header.hasFastHash() ? 0 : 1;
         }
         for (var diskIndex : diskIndexes) {
             sendRequest(diskIndex, requestId);
         }
     }
 
-    /**
-     * Asks the peer to stop computing checksums, by sending the request ID 0. Belay 0.2.0 does not
-     * support this.
-     */
+    /** Asks the peer to stop computing checksums, by sending the request ID 0. */
     public void cancelRequest() throws IOException {
         sendRequest(diskIndexes.getFirst(), 0);
     }

@@ -191,9 +191,8 @@ public final class ChecksumProvider {
         try {
             queueTicket.awaitSlot(_ -> {
                 try {
-                    // Stop waiting if the offer has ended or a request has arrived. A primary with
-                    // an older Belay version sends requests without waiting for a slot in the
-                    // queue.
+                    // Stop waiting if the offer has ended or a request has arrived. A primary stops
+                    // waiting for its slot if the queue status stalls.
                     if (!Files.exists(firstDisk.exchangePath)
                             || firstDisk.exchangeFile.readRequestId() != 0) {
                         throw new CancellationException();

@@ -5,10 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.qemu.disk.DiskChecksums.Range;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -171,19 +168,6 @@ class DiskChecksumsTest {
         assertThat(DiskChecksums.totalHashBytes(30L << 30))
                 .isEqualTo(30 * 4096 * DiskChecksums.HASH_BYTES);
         assertThat(DiskChecksums.totalHashBytes(16 * tebibyte)).isLessThanOrEqualTo(8 << 20);
-    }
-
-    @Test
-    void usesLegacyMd5HashesWhenKeyIsOdd() throws Exception {
-        var bytes = new byte[CHUNK_BYTES];
-        new Random(1).nextBytes(bytes);
-        var md5 = MessageDigest.getInstance("MD5");
-        md5.update(new byte[] {0, 0, 0, 0, 0, 0, 0, 5});
-
-        assertThat(
-                        DiskChecksums.of(Files.write(dir.resolve("local"), bytes), 5, (_, _) -> {})
-                                .concatenatedHashes())
-                .isEqualTo(ByteBuffer.wrap(md5.digest(bytes)));
     }
 
     @Test
