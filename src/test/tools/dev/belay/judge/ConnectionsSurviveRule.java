@@ -4,7 +4,6 @@ import dev.belay.judge.ClientRequest.ConnectionLoss;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * Checks that clients stay connected to a protected VM while at most one node, or the cluster
@@ -46,17 +45,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
 
     @Override
     public List<Violation> check(ChaosHistory history) {
-        // During an update, a primary of release 0.3.0 may lose a connection before its first
-        // reply.
-        boolean coversNewConnections =
-                history.faults().stream().noneMatch(fault -> fault.kind().equals("update"));
-        var coveredConnections =
-                history.requests().stream()
-                        .filter(request -> coversNewConnections || request.reply().isPresent())
-                        .map(ClientRequest::connectionId)
-                        .collect(Collectors.toSet());
         return history.requests().stream()
-                .filter(request -> coveredConnections.contains(request.connectionId()))
                 .filter(request -> request.network().equals(ClientRequest.EXTERNAL_NETWORK))
                 .flatMap(request ->
                         request

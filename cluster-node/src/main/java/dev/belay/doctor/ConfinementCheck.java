@@ -59,7 +59,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
                         SUBJECT,
                         "These VMs or their mirrors were started unconfined and still run as root: %s."
                                 .formatted(String.join(", ", unconfinedVms)),
-                        "Once all nodes are updated and the update is finalized, live-migrate or restart them.");
+                        "Live-migrate or restart them.");
     }
 
     private List<String> unconfinedVms() {

@@ -29,17 +29,7 @@ final class DataDirectory {
      */
     private static final List<FileChannel> LOCK_CHANNELS = new CopyOnWriteArrayList<>();
 
-    private static volatile int requiredClusterVersion = ClusterVersion.FIRST;
-
     private DataDirectory() {}
-
-    /**
-     * Returns the cluster version that is recorded in the directory. The value is cached, so this
-     * method does not access the disk.
-     */
-    static int requiredClusterVersion() {
-        return requiredClusterVersion;
-    }
 
     static void acquire(Path directory, String nodeName) {
         try {
@@ -47,7 +37,6 @@ final class DataDirectory {
             lock(directory);
             checkOwner(directory, nodeName);
             requireSupportedVersion(directory);
-            requiredClusterVersion = RequiredClusterVersion.read(directory).version();
         } catch (IOException e) {
             throw startupFailure(directory, e);
         }
@@ -92,7 +81,6 @@ final class DataDirectory {
                 OWNER_FILE,
                 "%s (in a cluster that needs Belay %s)".formatted(nodeName, release));
         write(directory, RequiredClusterVersion.FILE_NAME, required.toFileContent());
-        requiredClusterVersion = version;
     }
 
     private static void write(Path directory, String fileName, String text) {

@@ -42,7 +42,6 @@ public record Machine(
                 new QemuHypervisor(
                         withNumericAddress(settings.qemu()),
                         peerBuildsPoller,
-                        DataDirectory::requiredClusterVersion,
                         LinkMeter.onPort(settings.livenessPorts().node()));
         return new Machine(
                 qemu.interfaces(),

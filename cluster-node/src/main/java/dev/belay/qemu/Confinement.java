@@ -5,7 +5,6 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.IntSupplier;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,25 +17,16 @@ import org.slf4j.LoggerFactory;
 public final class Confinement {
     private static final Logger log = LoggerFactory.getLogger(Confinement.class);
 
-    /**
-     * The lowest cluster version at which processes are confined. Below this version, a node can
-     * still be downgraded to a Belay release that grants no file access to confined processes. That
-     * release could not mirror the disks of a confined VM.
-     */
-    public static final int MIN_CLUSTER_VERSION = 3;
-
     /** Matches transient errors of {@code belay-leash}, the watchdog. */
     private static final Pattern TRANSIENT_ERROR =
             Pattern.compile(
                     "(?m)^belay-leash: .*(temporarily unavailable|allocate memory|open files)");
 
     private final QemuSettings settings;
-    private final IntSupplier clusterVersion;
     private volatile boolean hasPassedTest;
 
-    Confinement(QemuSettings settings, IntSupplier clusterVersion) {
+    Confinement(QemuSettings settings) {
         this.settings = settings;
-        this.clusterVersion = clusterVersion;
     }
 
     /**
@@ -44,7 +34,7 @@ public final class Confinement {
      * briefly to test it.
      */
     boolean shouldConfine() {
-        if (!settings.confinement().enabled() || clusterVersion.getAsInt() < MIN_CLUSTER_VERSION) {
+        if (!settings.confinement().enabled()) {
             return false;
         }
         if (!hasPassedTest) {

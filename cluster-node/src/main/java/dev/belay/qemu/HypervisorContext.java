@@ -11,7 +11,6 @@ import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.replica.ReplicaCleaner;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.IntSupplier;
 
 /**
  * Holds the services and state shared by the components of one {@link QemuHypervisor}.
@@ -37,10 +36,8 @@ record HypervisorContext(
         Set<VmName> vmsBeingVerified,
         LocalBackupStore backups,
         LocalImageStore images,
-        Confinement confinement,
-        IntSupplier clusterVersion) {
-    static HypervisorContext of(
-            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
+        Confinement confinement) {
+    static HypervisorContext of(QemuSettings settings, PeerQemuBuilds peerBuilds) {
         var tapNames = TapNames.of(settings);
         var packetFilter = new PacketFilter(tapNames.filterTableName(), settings.killBudget());
         var diskCopies = new DiskCopyFiles(settings);
@@ -59,13 +56,12 @@ record HypervisorContext(
                 new VmWorkQueue(),
                 bulkQueue,
                 replicas,
-                new QemuInstallations(configuredInstallation, peerBuilds, replicas, clusterVersion),
+                new QemuInstallations(configuredInstallation, peerBuilds, replicas),
                 ConcurrentHashMap.newKeySet(),
                 ConcurrentHashMap.newKeySet(),
                 new LocalBackupStore(
                         QueuedCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
                 new LocalImageStore(settings, bulkQueue),
-                new Confinement(settings, clusterVersion),
-                clusterVersion);
+                new Confinement(settings));
     }
 }

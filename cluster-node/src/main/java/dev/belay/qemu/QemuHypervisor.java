@@ -1,7 +1,6 @@
 package dev.belay.qemu;
 
 import dev.belay.cluster.liveness.LinkMeter;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.model.ReplicaId;
 import dev.belay.qemu.disk.BulkQueue;
@@ -16,7 +15,6 @@ import dev.belay.replica.PairOperations;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.Replicas;
-import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,28 +36,18 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /** Creates a hypervisor for a standalone server. */
     public QemuHypervisor(QemuSettings settings) {
-        this(settings, PeerQemuBuilds.NONE, () -> ClusterVersion.NEWEST);
+        this(settings, PeerQemuBuilds.NONE);
     }
 
     /** Creates a hypervisor that does not measure its links to other servers. */
-    public QemuHypervisor(
-            QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
-        this(settings, peerBuilds, clusterVersion, LinkMeter.NONE);
+    public QemuHypervisor(QemuSettings settings, PeerQemuBuilds peerBuilds) {
+        this(settings, peerBuilds, LinkMeter.NONE);
     }
 
-    /**
-     * Creates a hypervisor for a cluster member.
-     *
-     * @param clusterVersion supplies the version in effect for the whole cluster. This node cannot
-     *     be downgraded below that version.
-     */
-    public QemuHypervisor(
-            QemuSettings settings,
-            PeerQemuBuilds peerBuilds,
-            IntSupplier clusterVersion,
-            LinkMeter linkMeter) {
-        this.context = HypervisorContext.of(settings, peerBuilds, clusterVersion);
-        var prober = new QemuProber(context.installations(), clusterVersion);
+    /** Creates a hypervisor for a cluster member. */
+    public QemuHypervisor(QemuSettings settings, PeerQemuBuilds peerBuilds, LinkMeter linkMeter) {
+        this.context = HypervisorContext.of(settings, peerBuilds);
+        var prober = new QemuProber(context.installations());
         this.pairRegistry =
                 new PairRegistry(
                         settings,

@@ -28,7 +28,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.IntSupplier;
 import java.util.stream.Stream;
 
 /**
@@ -52,13 +51,6 @@ final class QemuInstallations implements QemuBuilds {
      */
     private static final String MARKER_FILE = "build";
 
-    /**
-     * Below this cluster version, a migration cannot upgrade QEMU: older nodes do not report
-     * machine types, and refuse to migrate a VM to another QEMU version.
-     */
-    private static final int MIN_CLUSTER_VERSION_FOR_QEMU_UPGRADE = 4;
-
-    private final IntSupplier clusterVersion;
     private final QemuInstallation configuredQemu;
     private final PeerQemuBuilds peerBuilds;
     private final ReplicaRegistry replicas;
@@ -70,11 +62,7 @@ final class QemuInstallations implements QemuBuilds {
      * @param configuredQemu the newest QEMU supported by this Belay version
      */
     QemuInstallations(
-            QemuInstallation configuredQemu,
-            PeerQemuBuilds peerBuilds,
-            ReplicaRegistry replicas,
-            IntSupplier clusterVersion) {
-        this.clusterVersion = clusterVersion;
+            QemuInstallation configuredQemu, PeerQemuBuilds peerBuilds, ReplicaRegistry replicas) {
         this.configuredQemu = configuredQemu;
         this.peerBuilds = peerBuilds;
         this.replicas = replicas;
@@ -102,7 +90,7 @@ final class QemuInstallations implements QemuBuilds {
             return newestCommonQemu;
         }
         var primaryBuild = peerBuilds.buildOf(primary);
-        var machineType = remoteMachineType(primary);
+        var machineType = peerBuilds.machineType(primary);
         boolean shouldUpgrade =
                 purpose == PairPurpose.MIGRATION
                         && machineType.isPresent()
@@ -124,12 +112,6 @@ final class QemuInstallations implements QemuBuilds {
                         versionOf(sourceBuild),
                         targetQemu.version(),
                         QemuCommand.cpuOption(targetQemu.settings(), spec));
-    }
-
-    private Optional<String> remoteMachineType(ReplicaId replica) {
-        return clusterVersion.getAsInt() < MIN_CLUSTER_VERSION_FOR_QEMU_UPGRADE
-                ? Optional.empty()
-                : peerBuilds.machineType(replica);
     }
 
     private QemuInstallation requireSameBuildOrVersion(
@@ -157,7 +139,7 @@ final class QemuInstallations implements QemuBuilds {
         var localQemu = secondaryBuild.flatMap(this::find).orElseGet(this::forNewVm);
         return new PeerQemu(
                 secondaryBuild.map(QemuInstallations::versionOf).orElseGet(localQemu::version),
-                remoteMachineType(secondary).orElseGet(() -> localQemu.machineType(firmware)));
+                peerBuilds.machineType(secondary).orElseGet(() -> localQemu.machineType(firmware)));
     }
 
     record PeerQemu(String version, String machine) {}

@@ -25,7 +25,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,15 +39,6 @@ final class QemuProber {
     private static final String ACCEL_OPTION_REGEX = ",accel=[^,]*";
     private static final Duration INITIAL_RETRY_DELAY = Duration.ofSeconds(10);
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
-
-    /**
-     * Below this cluster version, only the CPU model is reported. Nodes with an older Belay version
-     * compare CPU descriptions as strings, so extra details would look like a different CPU.
-     */
-    private static final int CPU_DETAILS_MIN_CLUSTER_VERSION = 3;
-
-    /** Older Belay versions cannot parse a CPU description that includes flags. */
-    private static final int CPU_FLAGS_MIN_CLUSTER_VERSION = 4;
 
     private record ProbeResult(
             QemuInstallation.Platform platform,
@@ -71,7 +61,6 @@ final class QemuProber {
         }
     }
 
-    private final IntSupplier clusterVersion;
     private final QemuInstallations installations;
     private final AtomicBoolean probing = new AtomicBoolean();
 
@@ -89,8 +78,7 @@ final class QemuProber {
 
     private volatile Optional<String> lastFailure = Optional.empty();
 
-    QemuProber(QemuInstallations installations, IntSupplier clusterVersion) {
-        this.clusterVersion = clusterVersion;
+    QemuProber(QemuInstallations installations) {
         this.installations = installations;
     }
 
@@ -136,7 +124,7 @@ final class QemuProber {
             lastRepairCheck = TimeMark.now();
             Thread.startVirtualThread(this::checkFlashRepair);
         }
-        return hasFlashRepair && clusterVersion.getAsInt() >= CPU_FLAGS_MIN_CLUSTER_VERSION;
+        return hasFlashRepair;
     }
 
     private void checkFlashRepair() {
@@ -145,18 +133,12 @@ final class QemuProber {
                         .isProven(LockstepRepair.FLASH);
     }
 
-    private QemuInfo toInfo(ProbeResult result, Optional<String> lockstepProblem) {
-        var cpu = result.cpu().identity();
-        if (clusterVersion.getAsInt() < CPU_FLAGS_MIN_CLUSTER_VERSION) {
-            cpu = cpu.withCapabilities(List.of(), false);
-        }
+    private static QemuInfo toInfo(ProbeResult result, Optional<String> lockstepProblem) {
         return new QemuInfo(
                 result.version(),
                 result.machineType(),
                 result.cpu().accelerator(),
-                clusterVersion.getAsInt() < CPU_DETAILS_MIN_CLUSTER_VERSION
-                        ? cpu.model()
-                        : cpu.text(),
+                result.cpu().identity().text(),
                 lockstepProblem);
     }
 

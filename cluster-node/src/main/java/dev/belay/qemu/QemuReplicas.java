@@ -11,7 +11,6 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.mirror.DiskResize;
-import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.Takeover;
@@ -265,9 +264,7 @@ final class QemuReplicas implements Replicas {
                                 deadline,
                                 context.settings().killBudget(),
                                 () -> onResumeAfterLeaseExpiry(replica));
-                if (context.clusterVersion().getAsInt() >= EpochFiles.MIN_CLUSTER_VERSION) {
-                    replica.watchdogs().allowFullPause(context.settings().sharedDiskPause());
-                }
+                replica.watchdogs().refreshPauseLimit(context.settings().sharedDiskPause());
                 if (replica.isRunning()) {
                     taps.addAll(replica.taps());
                 }

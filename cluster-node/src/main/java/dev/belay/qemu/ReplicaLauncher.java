@@ -200,7 +200,6 @@ final class ReplicaLauncher {
         return new ReplicaStartSequence(
                 installation,
                 context.confinement(),
-                context.clusterVersion().getAsInt(),
                 context.packetFilter(),
                 context.cleaner(),
                 replica,

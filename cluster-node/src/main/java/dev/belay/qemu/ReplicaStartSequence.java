@@ -97,7 +97,6 @@ final class ReplicaStartSequence {
     private final ReplicaAccess fileAccess;
     private final ReplicaProcesses processes;
     private final Confinement confinement;
-    private final int clusterVersion;
 
     /**
      * The epoch of the sync that produced the existing local disk copies. Empty if the copies are
@@ -116,7 +115,6 @@ final class ReplicaStartSequence {
     ReplicaStartSequence(
             QemuInstallation installation,
             Confinement confinement,
-            int clusterVersion,
             PacketFilter packetFilter,
             ReplicaCleaner cleaner,
             Replica replica,
@@ -135,7 +133,6 @@ final class ReplicaStartSequence {
         this.fileAccess = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
         this.processes = new ReplicaProcesses(settings, replica, leaseDeadline, throwIfAborted);
-        this.clusterVersion = clusterVersion;
     }
 
     /**
@@ -171,7 +168,6 @@ final class ReplicaStartSequence {
             // crash recovery can find anything created below.
             replica.saveManifest(replica.manifest());
             StuckQemu.requireExited(replica.files());
-            sharedDisks().requireSupportedBy(clusterVersion);
             confined = confinement.shouldConfine();
             steps.run();
         } catch (IOException | RuntimeException | Error e) {
@@ -318,7 +314,7 @@ final class ReplicaStartSequence {
         if (spec.tpmDiskIndex().isPresent()) {
             new LockstepRepairs(settings).enableIfProven(LockstepRepair.FLASH, replica);
         }
-        UnflushedOverlays.disableFlushes(replica.files(), clusterVersion);
+        UnflushedOverlays.disableFlushes(replica.files());
         var qmp =
                 launchQemu(
                         PairQemuArguments.secondaryArgs(
@@ -329,7 +325,7 @@ final class ReplicaStartSequence {
         throwIfAborted.run();
         LockstepRepairs.requireFlashRepairIfNeeded(replica);
         var pairQmp = new PairQmp(replica.replicaId(), () -> qmp);
-        var address = new ColoSecondary(settings, replica).listen(pairQmp, clusterVersion);
+        var address = new ColoSecondary(settings, replica).listen(pairQmp);
         offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP);
         markPrepared(primary, address);
     }
@@ -442,11 +438,10 @@ final class ReplicaStartSequence {
     private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose)
             throws IOException {
         if (replica.spec().isMirrored()) {
-            IntactDisks.prepareExport(
-                            new DiskCopyPaths(settings), replica.spec().name(), clusterVersion)
+            IntactDisks.fileToExport(new DiskCopyPaths(settings), replica.spec().name())
                     .ifPresent(file -> exporterQmp.exportFile(IntactDisks.EXPORT_NAME, file));
         }
-        FlushCounter.export(settings, replica, exporterQmp, clusterVersion);
+        FlushCounter.export(settings, replica, exporterQmp);
         PeerChangeMaps.export(settings, replica.spec(), exporterQmp);
         ChecksumProvider.offerForSync(settings, replica, exporterQmp, purpose);
     }
@@ -562,7 +557,7 @@ final class ReplicaStartSequence {
                 },
                 () -> {
                     preparer.prepare(spec, replicaId.epoch());
-                    replica.changes().open(settings, clusterVersion);
+                    replica.changes().open(settings);
                     fileAccess.allowDisks(exportedDiskIndexes);
                 });
         throwIfAborted.run();

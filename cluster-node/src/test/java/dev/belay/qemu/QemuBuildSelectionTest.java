@@ -3,7 +3,6 @@ package dev.belay.qemu;
 import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
@@ -133,8 +132,7 @@ class QemuBuildSelectionTest {
                                 return peer.hypervisor()
                                         .flatMap(host -> machineTypeOf(host, replica));
                             }
-                        },
-                        () -> ClusterVersion.NEWEST);
+                        });
         hypervisor
                 .replicas()
                 .extendDeadline(INCARNATION, BootClock.nanos() + Duration.ofSeconds(100).toNanos());

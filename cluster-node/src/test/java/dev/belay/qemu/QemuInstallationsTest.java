@@ -37,7 +37,6 @@ class QemuInstallationsTest {
 
     private Set<String> buildsOnAllServers = Set.of("11.1.3-a", "11.1.4-b", "11.2.0-c");
     private Optional<String> primaryBuild = Optional.empty();
-    private int clusterVersion = 4;
 
     private void install(String build, int installedAtSeconds) throws IOException {
         var directory = dir.resolve("qemu-" + build);
@@ -79,8 +78,7 @@ class QemuInstallationsTest {
                         return Optional.of("pc-i440fx-11.1");
                     }
                 },
-                new ReplicaRegistry(),
-                () -> clusterVersion);
+                new ReplicaRegistry());
     }
 
     @Test
@@ -139,16 +137,13 @@ class QemuInstallationsTest {
     }
 
     @Test
-    void migrationUpgradesQemuOnlyAfterClusterUpgrade() throws IOException {
+    void migrationUpgradesQemu() throws IOException {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
         primaryBuild = Optional.of("11.1.2-gone");
         assertThat(chooseInstallationFor(PairPurpose.MIGRATION).version()).isEqualTo("11.2.0");
         primaryBuild = Optional.of("11.1.3-a");
         assertThat(chooseInstallationFor(PairPurpose.MIGRATION).version()).isEqualTo("11.2.0");
-
-        clusterVersion = 3;
-        assertThat(chooseInstallationFor(PairPurpose.MIGRATION).version()).isEqualTo("11.1.3");
     }
 
     @Test
@@ -182,11 +177,7 @@ class QemuInstallationsTest {
         install("11.1.3-a", 1);
         var configured = new QemuInstallation(SettingsWithoutQemu.create(dir, Optional.empty()));
         var installations =
-                new QemuInstallations(
-                        configured,
-                        PeerQemuBuilds.NONE,
-                        new ReplicaRegistry(),
-                        () -> clusterVersion);
+                new QemuInstallations(configured, PeerQemuBuilds.NONE, new ReplicaRegistry());
 
         assertThat(installations.usableBuilds()).isEmpty();
         assertThat(installations.forNewVm()).isSameAs(configured);

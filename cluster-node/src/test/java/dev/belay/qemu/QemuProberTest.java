@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -31,8 +30,6 @@ class QemuProberTest {
             echo '{"return": 2400000000, "id": "rate"}'
             """;
 
-    private final AtomicInteger clusterVersion = new AtomicInteger(2);
-
     @TempDir
     @SuppressWarnings("NullAway.Init")
     private Path dir;
@@ -47,9 +44,7 @@ class QemuProberTest {
                 new QemuInstallations(
                         new QemuInstallation(settings),
                         PeerQemuBuilds.NONE,
-                        new ReplicaRegistry(),
-                        () -> 4),
-                clusterVersion::get);
+                        new ReplicaRegistry()));
     }
 
     @Test
@@ -60,7 +55,11 @@ class QemuProberTest {
         assertThat(prober.currentInfo())
                 .contains(
                         new QemuInfo(
-                                "11.1.3", "pc-i440fx-11.1", "tcg", "default", Optional.empty()));
+                                "11.1.3",
+                                "pc-i440fx-11.1",
+                                "tcg",
+                                "default; vendor GenuineIntel; missing hle rtm; TSC 2400000 kHz; flags hv-vpindex hv-runtime hv-tlbflush hv-ipi hv-synic hv-stimer",
+                                Optional.empty()));
 
         installFakeQemu("exit 1");
         await().atMost(Duration.ofSeconds(60))
@@ -104,18 +103,5 @@ class QemuProberTest {
                 .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");
         assertThat(QemuProber.describeMachineOrCpuMismatch(COMMAND_LINE.subList(0, 3), MACHINE, ""))
                 .isEmpty();
-    }
-
-    @Test
-    void reportsCpuDetailsOnceClusterVersionSupportsThem() {
-        installFakeQemu(WORKING_SCRIPT);
-        var prober = createProber();
-        await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
-        assertThat(prober.currentInfo().map(QemuInfo::cpu)).contains("default");
-
-        clusterVersion.set(3);
-
-        assertThat(prober.currentInfo().map(QemuInfo::cpu))
-                .contains("default; vendor GenuineIntel; missing hle rtm; TSC 2400000 kHz");
     }
 }

@@ -254,12 +254,6 @@ class RealConfinementTest {
     }
 
     @Test
-    void confinementRequiresClusterVersionThree() {
-        assertThat(new Confinement(lab.a.settings, () -> 2).shouldConfine()).isFalse();
-        assertThat(new Confinement(lab.a.settings, () -> 3).shouldConfine()).isTrue();
-    }
-
-    @Test
     void accessToPeerPortsIsRevokedWhenPeerLeaves() throws Exception {
         lab.useSpec(lab.spec().withLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
         lab.start(lab.a, 1);

@@ -27,9 +27,6 @@ import java.util.Optional;
 public final class IntactDisks {
     public static final String EXPORT_NAME = "intact";
 
-    /** The first cluster version in which every primary erases the list. */
-    private static final int MIN_CLUSTER_VERSION = 4;
-
     private static final int SECTOR_BYTES = 512;
 
     private IntactDisks() {}
@@ -72,15 +69,8 @@ public final class IntactDisks {
         }
     }
 
-    /**
-     * Returns the file that must be exported before the primary learns this server's address.
-     * Deletes it instead if the primary might not erase it.
-     */
-    public static Optional<Path> prepareExport(DiskCopyPaths paths, VmName vm, int clusterVersion)
-            throws IOException {
-        if (clusterVersion < MIN_CLUSTER_VERSION) {
-            delete(paths.directory(vm));
-        }
+    /** Returns the file that must be exported before the primary learns this server's address. */
+    public static Optional<Path> fileToExport(DiskCopyPaths paths, VmName vm) {
         return Optional.of(paths.intactDisksFile(vm)).filter(file -> !Files.notExists(file));
     }
 

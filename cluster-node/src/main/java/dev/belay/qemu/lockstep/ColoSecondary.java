@@ -15,15 +15,11 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
 public final class ColoSecondary {
     private static final int MAX_PORT_ATTEMPTS = 5;
-
-    /** From this cluster version on, every primary has a relay. */
-    private static final int RELAY_CLUSTER_VERSION = 4;
 
     private final QemuSettings settings;
     private final Replica replica;
@@ -37,10 +33,7 @@ public final class ColoSecondary {
         this.diskCount = replica.spec().disks().size();
     }
 
-    public PairAddress listen(PairQmp qmp, int clusterVersion) {
-        if (clusterVersion < RELAY_CLUSTER_VERSION) {
-            addRewriters(qmp);
-        }
+    public PairAddress listen(PairQmp qmp) {
         replica.spec()
                 .uefiVariablesDiskIndex()
                 .ifPresent(index ->
@@ -81,31 +74,13 @@ public final class ColoSecondary {
                         new RelayOptions.SecondaryNic(
                                 ports.get(nic).mirror(),
                                 ports.get(nic).compare(),
-                                ports.size() > nicCount ? ports.get(nicCount + nic).mirror() : 0))
+                                ports.get(nicCount + nic).mirror()))
                 .toList();
     }
 
-    /**
-     * Returns the port of the {@link LockstepHandshake}, unless Belay 0.3.0 started the secondary.
-     */
-    public static OptionalInt handshakePort(PairAddress address, int nicCount) {
-        return address.nics().stream()
-                .skip(2L * nicCount)
-                .mapToInt(PairAddress.NicPorts::mirror)
-                .findFirst();
-    }
-
-    /** A primary of Belay 0.3.0 has no relay, and needs its TCP sequence numbers translated. */
-    private void addRewriters(PairQmp qmp) {
-        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
-            qmp.run(
-                    "object-add",
-                    QmpClient.arguments()
-                            .put("qom-type", "filter-rewriter")
-                            .put("id", PairQemuArguments.rewriterId(nicIndex))
-                            .put("netdev", "hn" + nicIndex)
-                            .put("vnet_hdr_support", true));
-        }
+    /** Returns the port of the {@link LockstepHandshake}. */
+    public static int handshakePort(PairAddress address, int nicCount) {
+        return address.nics().get(2 * nicCount).mirror();
     }
 
     /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */

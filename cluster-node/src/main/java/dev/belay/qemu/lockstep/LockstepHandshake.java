@@ -2,7 +2,6 @@ package dev.belay.qemu.lockstep;
 
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.StreamDescription;
 import dev.belay.replica.HypervisorException;
@@ -12,13 +11,12 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Tells a secondary, before the memory copy, that its primary is newer than Belay 0.3.0. The
- * primary's node connects to a port of the secondary's QEMU. The secondary's node then applies the
- * settings that an old primary would not tolerate, and closes the port. All methods block.
+ * Prepares a secondary for the memory copy. The primary's node connects to a port of the
+ * secondary's QEMU. The secondary's node then applies its settings and closes the port. Belay 0.4.0
+ * expects this exchange in both roles. All methods block.
  */
 public final class LockstepHandshake {
     private static final String CHARDEV = "handshake";
@@ -74,12 +72,10 @@ public final class LockstepHandshake {
     }
 
     /** The secondary calls this regularly until the memory copy starts. */
-    public static void acceptIfRequested(PairQmp qmp, int nicCount) {
+    public static void acceptIfRequested(PairQmp qmp) {
         if (!qmp.chardevs().getOrDefault(CHARDEV, "").contains("<->")) {
             return;
         }
-        qmp.removeObjects(
-                IntStream.range(0, nicCount).mapToObj(PairQemuArguments::rewriterId).toList());
         qmp.runAll(Stream.of(StreamDescription.omit()));
         qmp.removeChardevs(List.of(CHARDEV));
     }

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
  * The QEMU filters that pass a primary's frames through the relay. In each direction, one filter
  * captures frames and a later one injects them again. All methods block.
  *
- * <p>The IDs are those that Belay 0.3.0 uses for its own filters. Either release can therefore
- * detach a primary that the other one has set up.
+ * <p>The IDs are those that Belay 0.3.0 uses for its own filters, so the same steps detach a
+ * primary that it has set up.
  */
 public record RelayFilters(PairQmp qmp, int nicCount) {
     private record Filter(NicStream stream, String idPrefix, String chardevPrefix) {}

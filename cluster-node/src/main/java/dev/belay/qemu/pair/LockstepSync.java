@@ -27,7 +27,6 @@ import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -50,7 +49,7 @@ public final class LockstepSync {
     private final RelayProcess relay;
     private final int diskCount;
     private final DiskSyncJobs diskSync;
-    private final OptionalInt handshakePort;
+    private final int handshakePort;
     private final MemoryCopy memoryCopy;
     private final DirtyTrackingWorkaround dirtyTrackingWorkaround;
     private final Runnable throwIfAborted;
@@ -73,11 +72,7 @@ public final class LockstepSync {
         this.diskCount = manifest.spec().disks().size();
         this.handshakePort = ColoSecondary.handshakePort(peerAddress, nicFilters.nicCount());
         this.memoryCopy =
-                new MemoryCopy(
-                        qmp,
-                        "unix:" + relay.files().migrationSocket(),
-                        "x-colo",
-                        handshakePort.isPresent());
+                new MemoryCopy(qmp, "unix:" + relay.files().migrationSocket(), "x-colo", true);
         this.dirtyTrackingWorkaround = new DirtyTrackingWorkaround(qmp);
         this.throwIfAborted = throwIfAborted;
         this.context = context;
@@ -97,9 +92,8 @@ public final class LockstepSync {
         var lapTimer = new LapTimer();
         long memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
         var progress = newProgressTracker(SyncStage.DISKS, memoryBytes);
-        handshakePort.ifPresent(port ->
-                LockstepHandshake.request(
-                        peerAddress.host(), port, settings.pairs().stallTimeout(), throwIfAborted));
+        LockstepHandshake.request(
+                peerAddress.host(), handshakePort, settings.pairs().stallTimeout(), throwIfAborted);
         diskSync.start(peerAddress, progress, throwIfAborted);
         lapTimer.lap(diskSync.awaitReady(progress, throwIfAborted));
         startRelay();

@@ -226,8 +226,7 @@ final class PairMonitor {
             } else if (reply.path("status").asText().equals("active")) {
                 requestHugePages();
             } else {
-                LockstepHandshake.acceptIfRequested(
-                        member.qmp(), member.replica().spec().nics().size());
+                LockstepHandshake.acceptIfRequested(member.qmp());
             }
             return;
         }

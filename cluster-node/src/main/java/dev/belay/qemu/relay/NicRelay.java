@@ -25,9 +25,6 @@ final class NicRelay {
     private final GuestInput secondaryInput;
     private final boolean primaryHasRewriter;
 
-    /** Without a marker port, every frame waits for a checkpoint. */
-    private final boolean comparesOutput;
-
     /** A counter followed by random bytes, which a guest cannot guess. */
     private final ByteBuffer marker;
 
@@ -45,7 +42,6 @@ final class NicRelay {
         this.loop = loop;
         var ports = options.nics().get(index);
         primaryHasRewriter = options.primaryHasRewriter();
-        comparesOutput = ports.marker() != 0;
         try (var random = Files.newInputStream(Path.of("/dev/urandom"))) {
             marker = ByteBuffer.wrap(random.readNBytes(MARKER_BYTES));
         }
@@ -65,10 +61,8 @@ final class NicRelay {
         secondaryInput = new GuestInput(toSecondary);
         toSecondary.connect(options.host(), ports.input());
         fromSecondary.connect(options.host(), ports.output());
-        if (comparesOutput) {
-            markerConnection.connect(options.host(), ports.marker());
-            fromSecondary.onData(new FrameReader(this::onSecondaryOutput)::onData);
-        }
+        markerConnection.connect(options.host(), ports.marker());
+        fromSecondary.onData(new FrameReader(this::onSecondaryOutput)::onData);
     }
 
     private static Connection listen(EventLoop loop, Path socket, Consumer<String> onLost)
@@ -84,9 +78,7 @@ final class NicRelay {
             return;
         }
         primaryInput.add(message);
-        if (comparesOutput) {
-            secondaryInput.add(message);
-        }
+        secondaryInput.add(message);
     }
 
     private void onPrimaryOutput(ByteBuffer message) {
@@ -108,7 +100,7 @@ final class NicRelay {
     }
 
     long checkpointDueAt(long maxWaitForSecondary) {
-        return comparison.checkpointDueAt(comparesOutput ? maxWaitForSecondary : 0);
+        return comparison.checkpointDueAt(maxWaitForSecondary);
     }
 
     void onCheckpointRequested() {
@@ -122,11 +114,8 @@ final class NicRelay {
      * state that the checkpoint discards.
      */
     void onSecondaryStopped() {
-        if (comparesOutput) {
-            isAwaitingMarker = true;
-            markerConnection.write(
-                    FrameReader.message(0, marker.putLong(0, marker.getLong(0) + 1)));
-        }
+        isAwaitingMarker = true;
+        markerConnection.write(FrameReader.message(0, marker.putLong(0, marker.getLong(0) + 1)));
     }
 
     boolean hasPrimaryReadInput() {

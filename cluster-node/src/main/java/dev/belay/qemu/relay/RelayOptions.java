@@ -39,7 +39,7 @@ public record RelayOptions(
                     "--enable-native-access=ALL-UNNAMED",
                     SendQueue.JVM_OPTION);
 
-    /** The ports of one NIC. The marker port is 0 if Belay 0.3.0 started the secondary. */
+    /** The ports of one NIC. */
     public record SecondaryNic(int input, int output, int marker) {}
 
     /** Returns the command that starts a relay from the same JDK and build as this process. */

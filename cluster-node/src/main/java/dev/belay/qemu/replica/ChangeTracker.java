@@ -28,9 +28,6 @@ import org.slf4j.LoggerFactory;
 public final class ChangeTracker {
     private static final Logger log = LoggerFactory.getLogger(ChangeTracker.class);
 
-    /** Until this version, a node may return to a release that writes without marking. */
-    private static final int MIN_CLUSTER_VERSION = 4;
-
     private static final int FLUSH_INTERVALS_PER_GENERATION = 6;
 
     /** A hung disk must not delay the cleanup. */
@@ -74,15 +71,11 @@ public final class ChangeTracker {
     }
 
     /** Call this after the disk files are prepared, and before any process opens them. */
-    public void open(QemuSettings settings, int clusterVersion) throws IOException {
+    public void open(QemuSettings settings) throws IOException {
         for (var map : mapsOf(settings, replica.spec()).values()) {
             try {
-                if (clusterVersion >= MIN_CLUSTER_VERSION) {
-                    ChangeMapSelfTest.require(settings);
-                    map.open();
-                } else {
-                    map.delete();
-                }
+                ChangeMapSelfTest.require(settings);
+                map.open();
             } catch (IOException e) {
                 abandon(map, e.toString());
             }

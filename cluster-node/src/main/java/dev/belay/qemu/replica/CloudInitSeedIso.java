@@ -57,8 +57,8 @@ public final class CloudInitSeedIso {
         var files = new TreeMap<String, byte[]>();
         files.put("META-DATA", utf8(metadata.toString()));
         // The "{}" avoids a cloud-init warning about empty user data. It is omitted for a VM
-        // without network settings, because such a VM may be replicated to a server that runs Belay
-        // 0.2.0. That version writes no "{}", and the ISO must be identical on both servers.
+        // without network settings, because earlier releases omit it too, and the ISO must be
+        // identical on both servers.
         files.put(
                 "USER-DATA",
                 utf8(

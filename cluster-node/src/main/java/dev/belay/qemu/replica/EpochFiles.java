@@ -20,9 +20,6 @@ import org.slf4j.LoggerFactory;
  * files only speed up a failover; the locks keep it safe.
  */
 public final class EpochFiles {
-    /** The cluster version from which every server writes these files. */
-    public static final int MIN_CLUSTER_VERSION = 4;
-
     private static final Logger log = LoggerFactory.getLogger(EpochFiles.class);
 
     private EpochFiles() {}

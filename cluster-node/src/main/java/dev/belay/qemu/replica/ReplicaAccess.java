@@ -123,12 +123,6 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                         files.vncSocket())
                 .map(AccessGrant::socket)
                 .forEach(baseGrants::add);
-        // After a rollback, Belay 0.3.0 needs these sockets to put this QEMU into lockstep.
-        for (int nic = 0; nic < spec().nics().size(); nic++) {
-            for (var name : List.of("cmp", "out", "held")) {
-                baseGrants.add(AccessGrant.socket(files.dir().resolve(name + nic)));
-            }
-        }
         spec().tpmDiskIndex()
                 .ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
         baseGrants.add(AccessGrant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));

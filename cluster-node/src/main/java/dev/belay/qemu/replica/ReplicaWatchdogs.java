@@ -40,7 +40,7 @@ public final class ReplicaWatchdogs {
     private static final Duration SHORT_PAUSE = Duration.ofSeconds(10);
 
     private final Replica replica;
-    private final AtomicBoolean allServersWriteEpochFiles = new AtomicBoolean();
+    private final AtomicBoolean hasRefreshedPauseLimit = new AtomicBoolean();
     private final Watchdog qemuWatchdog;
     private final Watchdog storageWatchdog;
     private final Watchdog tpmWatchdog;
@@ -127,9 +127,7 @@ public final class ReplicaWatchdogs {
      * @param sharedDiskPause the longest pause if the replica keeps a shared disk locked
      */
     public synchronized void enablePausing(Duration sharedDiskPause) {
-        boolean endsAtFailover =
-                allServersWriteEpochFiles.get()
-                        && Files.isSymbolicLink(replica.files().epochFileLink());
+        boolean endsAtFailover = Files.isSymbolicLink(replica.files().epochFileLink());
         var limit =
                 endsAtFailover || sharedDiskPause.compareTo(SHORT_PAUSE) < 0
                         ? sharedDiskPause
@@ -152,11 +150,11 @@ public final class ReplicaWatchdogs {
     }
 
     /**
-     * Raises the pause limit from {@link #SHORT_PAUSE}, once every server writes {@link
-     * EpochFiles}. Repeated calls have no effect. This method does not block.
+     * Replaces the pause limit that an earlier node process may have set. Repeated calls have no
+     * effect. This method does not block.
      */
-    public void allowFullPause(Duration sharedDiskPause) {
-        if (allServersWriteEpochFiles.compareAndSet(false, true) && holdsDiskLock()) {
+    public void refreshPauseLimit(Duration sharedDiskPause) {
+        if (hasRefreshedPauseLimit.compareAndSet(false, true) && holdsDiskLock()) {
             Thread.startVirtualThread(() -> updatePauseLimit(sharedDiskPause));
         }
     }

@@ -45,19 +45,12 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     private static final int RECORD_BYTES = 512;
 
     /**
-     * The first cluster version in which every primary tracks unflushed writes. The counter file is
-     * not created in earlier versions, so its presence proves that such writes are tracked.
-     */
-    private static final int MIN_CLUSTER_VERSION = 3;
-
-    /**
      * Exports the counter over NBD. A mirror or secondary calls this before its address is sent to
      * a primary. An existing counter file is left unchanged.
      */
-    public static void export(
-            QemuSettings settings, Replica replica, PairQmp qmp, int clusterVersion)
+    public static void export(QemuSettings settings, Replica replica, PairQmp qmp)
             throws IOException {
-        if (clusterVersion >= MIN_CLUSTER_VERSION && replica.spec().isMirrored()) {
+        if (replica.spec().isMirrored()) {
             var file = new DiskCopyPaths(settings).flushCounter(replica.replicaId().vm());
             if (file.toFile().length() != RECORD_BYTES) {
                 DurableFile.write(file, new byte[RECORD_BYTES]);

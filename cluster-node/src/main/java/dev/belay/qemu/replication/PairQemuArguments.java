@@ -204,7 +204,10 @@ public final class PairQemuArguments {
                 changeMapExportName(diskIndex));
     }
 
-    /** Identifies the filter that adjusts TCP sequence numbers for a primary of Belay 0.3.0. */
+    /**
+     * Identifies the filter that adjusts TCP sequence numbers in a QEMU that took over from a
+     * primary of Belay 0.3.0.
+     */
     public static String rewriterId(int nicIndex) {
         return "rew0-" + nicIndex;
     }

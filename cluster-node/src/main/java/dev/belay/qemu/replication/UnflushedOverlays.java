@@ -23,22 +23,11 @@ import java.util.stream.Stream;
  * is off.
  */
 public final class UnflushedOverlays {
-    /**
-     * Flushes stay enabled below this cluster version, because an older Belay release might perform
-     * the takeover and would not turn them back on.
-     */
-    private static final int MIN_CLUSTER_VERSION = 3;
-
     private UnflushedOverlays() {}
 
-    /**
-     * Disables flushes if the cluster version allows it. Call this before building the secondary's
-     * command line.
-     */
-    public static void disableFlushes(ReplicaFiles files, int clusterVersion) throws IOException {
-        if (clusterVersion >= MIN_CLUSTER_VERSION) {
-            Files.writeString(files.unflushedMarker(), "");
-        }
+    /** Call this before building the secondary's command line. */
+    public static void disableFlushes(ReplicaFiles files) throws IOException {
+        Files.writeString(files.unflushedMarker(), "");
     }
 
     /** Returns the options of the QEMU block node for the overlay's file. */

@@ -1,6 +1,5 @@
 package dev.belay.qemu.storage;
 
-import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -8,7 +7,6 @@ import dev.belay.os.Await;
 import dev.belay.os.Threads;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
-import dev.belay.replica.SharedDiskProbe;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -22,15 +20,6 @@ import org.slf4j.LoggerFactory;
 public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec) {
     private static final Logger log = LoggerFactory.getLogger(SharedDisks.class);
     private static final long RETRY_MILLIS = 500;
-
-    /** An older coordinator would fail a VM on a block device over without a power-off. */
-    public void requireSupportedBy(int clusterVersion) {
-        if (clusterVersion < SharedDiskProbe.MIN_CLUSTER_VERSION
-                && LateWrites.blockDevice(spec).isPresent()) {
-            throw new HypervisorException(
-                    "A shared block device can be used only once the update is final.", false);
-        }
-    }
 
     /** A migration's target opens the disks only after the source has been given up. */
     public void requireUsable() {

@@ -68,14 +68,7 @@ class IntactDisksTest {
     @Test
     void copyIsIncompleteOncePrimaryErasesList() throws IOException {
         prepareSync(SPEC, 2);
-        Files.write(IntactDisks.prepareExport(copies.paths(), VM, 4).orElseThrow(), new byte[512]);
-        assertIncompleteEvenAfterNextAttempt();
-    }
-
-    @Test
-    void copyIsIncompleteIfPrimaryMayRunOlderRelease() throws IOException {
-        prepareSync(SPEC, 2);
-        assertThat(IntactDisks.prepareExport(copies.paths(), VM, 3)).isEmpty();
+        Files.write(IntactDisks.fileToExport(copies.paths(), VM).orElseThrow(), new byte[512]);
         assertIncompleteEvenAfterNextAttempt();
     }
 

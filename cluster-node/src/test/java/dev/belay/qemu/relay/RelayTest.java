@@ -54,15 +54,14 @@ class RelayTest {
     private SocketChannel markers;
 
     /** The secondary needs only one port, because the relay connects in a known order. */
-    private void enterLockstep(boolean hasMarkerPort, boolean primaryHasRewriter)
-            throws IOException {
+    private void enterLockstep(boolean primaryHasRewriter) throws IOException {
         var server =
                 track(
                         ServerSocketChannel.open()
                                 .bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0)));
         int port = server.socket().getLocalPort();
         var files = new RelayFiles(directory);
-        var nic = new RelayOptions.SecondaryNic(port, port, hasMarkerPort ? port : 0);
+        var nic = new RelayOptions.SecondaryNic(port, port, port);
         relay = new RelayProcess(files);
         relay.start(
                 new RelayOptions(
@@ -78,9 +77,7 @@ class RelayTest {
                 () -> {});
         secondaryInput = track(server.accept());
         secondaryOutput = track(server.accept());
-        if (hasMarkerPort) {
-            markers = track(server.accept());
-        }
+        markers = track(server.accept());
         fromNetwork = connect(files.nicSocket(0, NicStream.FROM_NETWORK));
         toNetwork = connect(files.nicSocket(0, NicStream.TO_NETWORK));
         primaryInput = connect(files.nicSocket(0, NicStream.TO_GUEST));
@@ -105,7 +102,7 @@ class RelayTest {
 
     @Test
     void checkpointOrdersInputOutputAndDiskWrites() throws IOException {
-        enterLockstep(true, false);
+        enterLockstep(false);
         var earlyInput = frames.udp(1, "early");
         send(fromNetwork, earlyInput);
         expect(secondaryInput, earlyInput);
@@ -143,7 +140,7 @@ class RelayTest {
 
     @Test
     void lostDiskConnectionEndsPairAndOutputWaitsForWinner() throws IOException {
-        enterLockstep(true, false);
+        enterLockstep(false);
         var frame = frames.udp(2, "held");
         requestCheckpointFor(frame);
         send(secondary, code(REPLY));
@@ -159,7 +156,7 @@ class RelayTest {
 
     @Test
     void rejectedWriteStopsOutputAndDisconnectsOnlyPrimary() throws IOException {
-        enterLockstep(true, false);
+        enterLockstep(false);
         send(
                 secondaryDisk,
                 ByteBuffer.wrap(HexFormat.of().parseHex(NbdErrorDetectorTest.SIMPLE_ERROR)));
@@ -173,7 +170,7 @@ class RelayTest {
 
     @Test
     void markerOfEarlierCheckpointDoesNotCount() throws IOException {
-        enterLockstep(true, false);
+        enterLockstep(false);
         var frame = frames.udp(2, "same");
         for (int checkpoint = 0; checkpoint < 2; checkpoint++) {
             requestCheckpointFor(frame);
@@ -192,22 +189,8 @@ class RelayTest {
     }
 
     @Test
-    void outputOfSecondaryWithoutMarkerPortIsNotTrusted() throws IOException {
-        enterLockstep(false, false);
-        var frame = frames.udp(2, "same");
-        send(secondaryOutput, frame);
-        expectSilence(toNetwork);
-        requestCheckpointFor(frame);
-        send(secondary, code(REPLY));
-        stopAndResumePrimary();
-        expectSilence(toNetwork);
-        send(secondary, code(RECEIVED));
-        expect(toNetwork, frame);
-    }
-
-    @Test
     void primaryWithRewriterGetsNoInputUntilCheckpointIsLoaded() throws IOException {
-        enterLockstep(true, true);
+        enterLockstep(true);
         requestCheckpointFor(frames.udp(2, "output"));
         var input = frames.udp(1, "input");
         send(fromNetwork, input);
@@ -224,7 +207,7 @@ class RelayTest {
     /** The flood is larger than all the memory that the relay may use. */
     @Test
     void inputFloodDuringCheckpointIsDropped() throws IOException {
-        enterLockstep(true, false);
+        enterLockstep(false);
         var output = frames.udp(2, "output");
         requestCheckpointFor(output);
         var input = frames.udp(1, "x".repeat(60_000));
