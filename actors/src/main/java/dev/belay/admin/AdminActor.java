@@ -1,7 +1,5 @@
 package dev.belay.admin;
 
-import dev.belay.cluster.Singletons;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
@@ -94,36 +92,27 @@ public final class AdminActor {
     }
 
     private Behavior<Command> forward(Command command) {
-        // The first cluster version does not support audit information in requests.
-        boolean includeAudit = versions.clusterVersion() > ClusterVersion.FIRST;
         switch (command) {
             case ForwardToVm(var vm, var input, var audit, var replyTo)
                     when checkVersionOrReject(input, replyTo) -> {
                 var request = new VmEntity.Request(input, replyTo);
                 sharding.entityRefFor(VmEntity.KEY, vm.value())
-                        .tell(includeAudit ? new VmEntity.AuditedRequest(audit, request) : request);
+                        .tell(new VmEntity.AuditedRequest(audit, request));
             }
             case ForwardToServer(var server, var input, var audit, var replyTo)
                     when checkVersionOrReject(input, replyTo) -> {
                 var request = new ServerEntity.Request(input, replyTo);
                 sharding.entityRefFor(ServerEntity.KEY, server.value())
-                        .tell(
-                                includeAudit
-                                        ? new ServerEntity.AuditedRequest(audit, request)
-                                        : request);
+                        .tell(new ServerEntity.AuditedRequest(audit, request));
             }
             case ForwardToCluster(var input, var audit, var replyTo)
                     when checkVersionOrReject(input, replyTo) -> {
                 var request = new ClusterEntity.Request(input, replyTo);
                 sharding.entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
-                        .tell(
-                                includeAudit
-                                        ? new ClusterEntity.AuditedRequest(audit, request)
-                                        : request);
+                        .tell(new ClusterEntity.AuditedRequest(audit, request));
             }
             case ForwardToSingleton<?, ?>(var singleton, var request)
-                    when isMemberListAtFirstVersion(singleton)
-                            || checkVersionOrReject(request.input(), request.replyTo()) ->
+                    when checkVersionOrReject(request.input(), request.replyTo()) ->
                     sharding.entityRefFor(
                                     SingletonEntity.typeKey(singleton.region()), singleton.id())
                             .tell(request);
@@ -138,16 +127,6 @@ public final class AdminActor {
             case QueryServer(var server, var query) -> sendToServerNode.accept(server, query);
         }
         return Behaviors.same();
-    }
-
-    /**
-     * Every new cluster briefly runs at the first cluster version. During that time, requests to
-     * the member list's entity skip the version check, because that entity refuses them with a more
-     * specific message.
-     */
-    private boolean isMemberListAtFirstVersion(Singleton<?, ?, ?> singleton) {
-        return singleton.equals(Singletons.MEMBERS)
-                && versions.clusterVersion() == ClusterVersion.FIRST;
     }
 
     /**

@@ -59,7 +59,7 @@ public sealed interface VmAction {
     /**
      * Asks whether the replica is still running.
      *
-     * @param level the VM's current protection level, which only Belay 0.3.0 uses
+     * @param level the VM's current protection level, which is unused but part of the wire format
      */
     record CheckRunning(@WireName("right") ReplicaId replicaId, ProtectionLevel level)
             implements ReplicaQuery {}
@@ -72,14 +72,7 @@ public sealed interface VmAction {
      *     finished syncing a later peer ignores the exemption.
      */
     record CheckRunningAsOnlyCopy(ReplicaId replicaId, ProtectionLevel level, Epoch lastEndedPeer)
-            implements ReplicaQuery {
-        /** The first cluster version in which every coordinator respects an exemption. */
-        public static final int CLUSTER_VERSION = 4;
-
-        public CheckRunning withoutExemption() {
-            return new CheckRunning(replicaId, level);
-        }
-    }
+            implements ReplicaQuery {}
 
     /**
      * Asks whether the guest still has a problem. The reply is {@link VmInput.GuestHealthReported}.

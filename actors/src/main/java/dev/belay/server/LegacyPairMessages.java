@@ -5,8 +5,9 @@ import dev.belay.model.WireName;
 import dev.belay.replica.PairHeartbeats;
 
 /**
- * The wire format of {@link PairHeartbeats} messages in cluster version 1. These messages are
- * addressed to {@link ServerNode}, which converts and forwards them.
+ * The wire format of {@link PairHeartbeats} messages in cluster version 1. A node of Belay 0.4.0
+ * sends them after it starts, until it has read the cluster version. They are addressed to {@link
+ * ServerNode}, which converts and forwards them. This build never sends them.
  */
 public final class LegacyPairMessages {
     private LegacyPairMessages() {}
@@ -49,18 +50,5 @@ public final class LegacyPairMessages {
         public PairHeartbeats.Message content() {
             return new PairHeartbeats.DeadlineExtensionGranted(from, to, requestedAtNanos);
         }
-    }
-
-    public static ServerNode.HeartbeatEnvelope of(PairHeartbeats.RemoteMessage message) {
-        return switch (message) {
-            case PairHeartbeats.Heartbeat(var from, var to, var receiving) ->
-                    new LegacyHeartbeat(from, to, receiving);
-            case PairHeartbeats.PeerRestarting(var from, var to) ->
-                    new LegacyPeerRestarting(from, to);
-            case PairHeartbeats.DeadlineExtensionRequest(var from, var to, var requestedAtNanos) ->
-                    new LegacyDeadlineExtensionRequest(from, to, requestedAtNanos);
-            case PairHeartbeats.DeadlineExtensionGranted(var from, var to, var requestedAtNanos) ->
-                    new LegacyDeadlineExtensionGranted(from, to, requestedAtNanos);
-        };
     }
 }

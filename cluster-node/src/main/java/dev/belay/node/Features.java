@@ -92,13 +92,7 @@ final class Features {
      */
     static void start(
             NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskStarter) {
-        var accountCache =
-                new AccountCache(
-                        node,
-                        () ->
-                                NodeGuardian.initAccountsRegion(
-                                        node.system(), node.settings().nodeDirectory()),
-                        dependencies.accountsListener());
+        var accountCache = new AccountCache(node, dependencies.accountsListener());
         new Features(node, accountCache, taskStarter).start(dependencies);
     }
 

@@ -121,8 +121,7 @@ final class NodeGuardian {
                             settings.duration("calm.cool-down"),
                             fenceAgent,
                             settings.silenceBeforeFencing(),
-                            failureDetector,
-                            JournalExtension.get(context.getSystem()).journal()::clusterVersion);
+                            failureDetector);
             initSharding(context, settings, model, wiring, disarmCountdown);
             serverServices.ifPresent(services -> {
                 spawnServerNode(context, settings, wiring, services);
@@ -206,6 +205,11 @@ final class NodeGuardian {
                         id.equals(ClusterEntity.ID)
                                 ? ClusterEntity.create(id, disarmCountdown::remainingTime)
                                 : createSingletonEntity(id));
+        initSingletonRegion(
+                context.getSystem(),
+                nodeDirectory,
+                Singletons.ACCOUNTS.region(),
+                NodeGuardian::createSingletonEntity);
         if (hasDynamicMembership) {
             initSingletonRegion(
                     context.getSystem(),
@@ -213,18 +217,6 @@ final class NodeGuardian {
                     Singletons.MEMBERS.region(),
                     NodeGuardian::createSingletonEntity);
         }
-    }
-
-    /**
-     * Starts the shard region for user accounts. The caller must wait until all nodes support
-     * accounts, which requires a cluster version above 1.
-     */
-    static void initAccountsRegion(ActorSystem<?> system, NodeDirectory nodeDirectory) {
-        initSingletonRegion(
-                system,
-                nodeDirectory,
-                Singletons.ACCOUNTS.region(),
-                NodeGuardian::createSingletonEntity);
     }
 
     private static void initSingletonRegion(
@@ -272,11 +264,7 @@ final class NodeGuardian {
             ServerServices services) {
         var sharding = ClusterSharding.get(context.getSystem());
         var self = settings.self();
-        var slowPeers =
-                new SlowPeerDetection(
-                        settings,
-                        wiring::view,
-                        JournalExtension.get(context.getSystem()).journal()::clusterVersion);
+        var slowPeers = new SlowPeerDetection(settings, wiring::view);
         var serverNode =
                 context.spawn(
                         ServerNode.create(

@@ -13,31 +13,24 @@ import dev.belay.server.Sensor;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
-import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** Sets up the measurements by which the cluster drops a VM's slow peer (safety rule 37). */
 final class SlowPeerDetection {
-    /** Older nodes cannot read the reports. */
-    private static final int MIN_CLUSTER_VERSION = 4;
-
     /** The first polls report only problems, so that a node restart cannot clear one early. */
     private static final int POLLS_BEFORE_TRUST = 30;
 
     private final NodeDirectory nodes;
     private final Supplier<ClusterView> view;
-    private final BooleanSupplier isEnabled;
+    private final boolean isEnabled;
     private final DiskSpeedSensor disk;
     private final LinkExerciser exerciser;
 
-    SlowPeerDetection(
-            NodeSettings settings, Supplier<ClusterView> view, IntSupplier clusterVersion) {
-        boolean isWanted = settings.isEnabled("mirror.drop-slow");
+    SlowPeerDetection(NodeSettings settings, Supplier<ClusterView> view) {
         this.nodes = settings.nodeDirectory();
         this.view = view;
-        this.isEnabled = () -> isWanted && clusterVersion.getAsInt() >= MIN_CLUSTER_VERSION;
+        this.isEnabled = settings.isEnabled("mirror.drop-slow");
         this.disk =
                 new DiskSpeedSensor(
                         settings.disksDir(),
@@ -66,8 +59,7 @@ final class SlowPeerDetection {
      * peer's as slow.
      */
     boolean shouldForward(VmInput input) {
-        return !(input instanceof VmInput.GuestDelayed)
-                || (isEnabled.getAsBoolean() && disk.isFast());
+        return !(input instanceof VmInput.GuestDelayed) || (isEnabled && disk.isFast());
     }
 
     /**
@@ -104,7 +96,7 @@ final class SlowPeerDetection {
             @Override
             public List<Component> poll() {
                 var result = new ArrayList<Component>();
-                if (isEnabled.getAsBoolean()) {
+                if (isEnabled) {
                     result.addAll(readings.get());
                 }
                 if (++polls <= POLLS_BEFORE_TRUST) {

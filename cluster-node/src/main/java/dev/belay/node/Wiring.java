@@ -6,7 +6,6 @@ import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.ServerFailureDetector;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerAction;
@@ -25,7 +24,6 @@ import dev.belay.model.VmName;
 import dev.belay.replica.PairHeartbeats;
 import dev.belay.server.DrillActor;
 import dev.belay.server.FenceAgent;
-import dev.belay.server.LegacyPairMessages;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerEntityEnvironment;
 import dev.belay.server.ServerNode;
@@ -42,7 +40,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
-import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -69,7 +66,6 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final FenceAgent fenceAgent;
     private final Optional<Duration> silenceBeforeFencing;
     private final ActorRef<ServerFailureDetector.Message> failureDetector;
-    private final IntSupplier clusterVersion;
     private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
     private volatile CachedFailoverCandidates cachedCandidates =
             new CachedFailoverCandidates(-1, List.of());
@@ -85,8 +81,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             Duration quarantineCoolDown,
             FenceAgent fenceAgent,
             Optional<Duration> silenceBeforeFencing,
-            ActorRef<ServerFailureDetector.Message> failureDetector,
-            IntSupplier clusterVersion) {
+            ActorRef<ServerFailureDetector.Message> failureDetector) {
         this.system = system;
         this.nodeDirectory = nodeDirectory;
         this.model = model;
@@ -95,7 +90,6 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         this.fenceAgent = fenceAgent;
         this.silenceBeforeFencing = silenceBeforeFencing;
         this.failureDetector = failureDetector;
-        this.clusterVersion = clusterVersion;
     }
 
     @Override
@@ -234,10 +228,6 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             case VmAction.CheckIncarnation(var server, var incarnation) ->
                     tellServerEntity(
                             server, new ServerInput.QueryIncarnationStatus(vm, incarnation));
-            case VmAction.CheckRunningAsOnlyCopy check
-                    when clusterVersion.getAsInt()
-                            < VmAction.CheckRunningAsOnlyCopy.CLUSTER_VERSION ->
-                    dispatch(vm, check.withoutExemption());
             case VmAction.ReplicaCommand command ->
                     tellServerActor(
                             command.replicaId().server(), new ServerNode.ForwardToReplica(command));
@@ -288,10 +278,6 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
 
     /** Sends a message that may be lost. The next heartbeat makes up for a lost one. */
     void tellHeartbeatActor(ServerName server, PairHeartbeats.RemoteMessage message) {
-        if (clusterVersion.getAsInt() == ClusterVersion.FIRST) {
-            tellServerActor(server, LegacyPairMessages.of(message));
-            return;
-        }
         nodeDirectory
                 .node(server)
                 .ifPresent(node ->

@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * Exchanges a {@link Beacon} with every other node five times a second, over UDP. One thread reads
  * and sends them all in a single wakeup, so that twenty nodes cost little more than three.
  *
- * <p>Beacons only save work (safety rule 42). Without them, as with a 0.3.0 node or a closed port,
- * each caller probes or polls over TCP.
+ * <p>Beacons only save work (safety rule 42). Without them, as with a closed port, each caller
+ * probes or polls over TCP.
  */
 public final class Beacons implements PeerHints, AutoCloseable {
     public static final Duration INTERVAL = Duration.ofMillis(200);

@@ -120,7 +120,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         if (nodeDirectory.selfNode().voter()) {
             return voters;
         }
-        // A voter without beacons may run an older release, and be the only one that can help.
+        // A voter without beacons may be behind a firewall, and be the only one that can help.
         var chosen = alive.get(Math.floorMod(fallbackTurn.getAndIncrement(), alive.size()));
         return voters.stream()
                 .filter(voter -> voter.equals(chosen) || !alive.contains(voter))

@@ -49,8 +49,7 @@ public record NodeReport(String consoleUrl, boolean hasUndeliveredAlerts, List<C
     }
 
     /**
-     * Parses the output of {@link #toLine}. Returns empty for any other input, such as the error
-     * reply from release 0.2.0, which does not support reports.
+     * Parses the output of {@link #toLine}. Returns empty for any other input, such as a refusal.
      */
     static Optional<NodeReport> parse(String line) {
         try {

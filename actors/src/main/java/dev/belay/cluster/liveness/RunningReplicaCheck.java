@@ -172,7 +172,7 @@ public final class RunningReplicaCheck {
                 .collect(joining(" ", REQUEST + " ", ""));
     }
 
-    /** Returns an empty set if the server refused the request, as Belay 0.3.0 does. */
+    /** Returns an empty set if the server refused the request, as it does while it starts. */
     static Set<ReplicaId> missingFrom(String reply, List<ReplicaId> expected) {
         if (!reply.startsWith(REQUEST)) {
             return Set.of();

@@ -15,7 +15,6 @@ import java.util.stream.Stream;
  */
 public record SecondFactors(boolean required, List<Factor> factors) {
     public static final SecondFactors NONE = new SecondFactors(false, List.of());
-    public static final int MIN_CLUSTER_VERSION = 4;
 
     public SecondFactors {
         factors = List.copyOf(factors);

@@ -251,9 +251,7 @@ public final class LoginCommand implements Callable<Integer> {
             body.put("name", user.isPresent() ? user.get() : promptLine(stdin, "Name: "));
             body.put("password", readPassword(stdin, "Password: "));
         } else {
-            // An invitation code may end in ".FINGERPRINT". Strip that suffix, because Belay 0.2.0
-            // nodes reject it.
-            body.put("invitation", invitationCode.replaceFirst("\\..*", ""));
+            body.put("invitation", invitationCode);
             body.put("password", readNewPassword(stdin));
         }
     }

@@ -1,7 +1,6 @@
 package dev.belay.feature.access;
 
 import dev.belay.cluster.Singletons;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.AuditRecord;
@@ -16,7 +15,6 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
@@ -33,28 +31,19 @@ public final class AccountCache implements AccountStore {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
 
     private final NodeContext node;
-    private final Runnable startAccountsEntity;
     private final Path markerFile;
     private final Consumer<Boolean> authRequiredListener;
     private final TokenSessions tokenSessions;
     private volatile boolean hasMarkerFile;
 
-    private volatile boolean accountsEntityStarted;
-
     /**
      * Creates the cache.
      *
-     * @param startAccountsEntity starts the actor that processes account changes; called once, as
-     *     soon as the cluster version supports accounts
      * @param authRequiredListener called on every refresh with whether the API requires
      *     authentication
      */
-    public AccountCache(
-            NodeContext node,
-            Runnable startAccountsEntity,
-            Consumer<Boolean> authRequiredListener) {
+    public AccountCache(NodeContext node, Consumer<Boolean> authRequiredListener) {
         this.node = node;
-        this.startAccountsEntity = startAccountsEntity;
 
         this.markerFile = node.settings().dataDir().resolve("has-accounts");
         this.authRequiredListener = authRequiredListener;
@@ -78,24 +67,13 @@ public final class AccountCache implements AccountStore {
         return hasMarkerFile && !accounts.requiresAuthentication() ? NOT_LOADED : accounts;
     }
 
-    private boolean clusterSupportsAccounts() {
-        return node.reader().clusterVersion() > ClusterVersion.FIRST;
-    }
-
     @Override
     public boolean isLoaded() {
-        return node.isStartupReplayDone().getAsBoolean() || !clusterSupportsAccounts();
+        return node.isStartupReplayDone().getAsBoolean();
     }
 
     @Override
     public CompletionStage<Reply<Accounts>> request(AccessInput request, AuditRecord audit) {
-        if (!accountsEntityStarted) {
-            return CompletableFuture.completedFuture(
-                    Reply.conflict(
-                            node.reader()
-                                    .errorIfVersionBelow(ClusterVersion.FIRST + 1)
-                                    .orElse("This node has just started. Try again in a moment")));
-        }
         var reply = node.entities().request(Singletons.ACCOUNTS, request, Optional.of(audit));
         return HandlerGroup.supplyAsync(() -> awaitVisibleLocally(HandlerGroup.await(reply)));
     }
@@ -114,10 +92,6 @@ public final class AccountCache implements AccountStore {
     }
 
     void refresh() {
-        if (!accountsEntityStarted && clusterSupportsAccounts()) {
-            startAccountsEntity.run();
-            accountsEntityStarted = true;
-        }
         if (!hasMarkerFile && node.reader().state(Singletons.ACCOUNTS).requiresAuthentication()) {
             try {
                 Files.writeString(markerFile, "");

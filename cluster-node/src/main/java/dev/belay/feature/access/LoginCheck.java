@@ -72,9 +72,6 @@ final class LoginCheck {
      * @return whether the user has a second factor
      */
     boolean requireCorrectCode(String name, String address, Optional<String> code) {
-        if (api.reader().clusterVersion() < SecondFactors.MIN_CLUSTER_VERSION) {
-            return false;
-        }
         var factor = api.state(Singletons.SECOND_FACTORS).find(name);
         if (factor.isEmpty() || code.isEmpty()) {
             submit(name, address, new SecondFactors.ConfirmNoTotp(name));

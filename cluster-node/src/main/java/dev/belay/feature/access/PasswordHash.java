@@ -17,13 +17,7 @@ final class PasswordHash {
     static final int SALT_BYTES = 16;
     private static final int HASH_BYTES = 32;
 
-    /** The first cluster version in which all nodes read PHC strings. */
-    private static final int PHC_MIN_CLUSTER_VERSION = 4;
-
-    /**
-     * The cost of new hashes in the PHC format. A later release may increase it, up to {@link
-     * #MAX_COST}.
-     */
+    /** The cost of new hashes. A later release may increase it, up to {@link #MAX_COST}. */
     private static final Cost CURRENT_COST = new Cost(19 * 1024, 2, 1);
 
     /** This value must never change, because the legacy format does not store its cost. */
@@ -67,15 +61,9 @@ final class PasswordHash {
         this.hash = hash;
     }
 
-    /** Hashes a password, using the newest format that the given cluster version supports. */
-    static String hashAndEncode(String password, byte[] salt, int clusterVersion) {
-        var base64 = Base64.getEncoder();
-        if (clusterVersion < PHC_MIN_CLUSTER_VERSION) {
-            return base64.encodeToString(salt)
-                    + "$"
-                    + base64.encodeToString(computeHash(password, salt, LEGACY_COST, HASH_BYTES));
-        }
-        var unpadded = base64.withoutPadding();
+    /** Hashes a password, and returns the hash as a PHC string. */
+    static String hashAndEncode(String password, byte[] salt) {
+        var unpadded = Base64.getEncoder().withoutPadding();
         return "$argon2id$v=19$m=%s,t=%s,p=%s$%s$%s"
                 .formatted(
                         CURRENT_COST.memoryKiB(),

@@ -64,11 +64,11 @@ final class Passwords {
         return executor;
     }
 
-    static SecretHash hash(String password, int clusterVersion) {
+    static SecretHash hash(String password) {
         return runOnHashingThread(() -> {
             var salt = new byte[PasswordHash.SALT_BYTES];
             RANDOM.nextBytes(salt);
-            return new SecretHash(PasswordHash.hashAndEncode(password, salt, clusterVersion));
+            return new SecretHash(PasswordHash.hashAndEncode(password, salt));
         });
     }
 

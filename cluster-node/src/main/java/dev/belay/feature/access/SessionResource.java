@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
@@ -45,13 +44,11 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 public final class SessionResource implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
     private static final int MAX_USER_NAME_LENGTH = 120;
-    private static final int MOVABLE_MIN_CLUSTER_VERSION = 4;
 
     /** Long enough for a user to paste the whole line that {@code belay user add} prints. */
     private static final int MAX_INVITATION_LENGTH = 500;
 
     private final AccountStore accountStore;
-    private final ClusterReader reader;
     private final ReplyAwaiter replyAwaiter;
     private final SharedTokenAuth sharedTokenAuth;
     private final Authenticator authenticator;
@@ -71,7 +68,6 @@ public final class SessionResource implements Resource {
         this.externalSessions = externalSessions;
         this.directories = new DirectoryLogin(externalSessions);
         this.accountStore = accountStore;
-        this.reader = api.reader();
         this.replyAwaiter = api.replyAwaiter();
         this.sharedTokenAuth = api.endpoint().tokenAuth();
         this.authenticator = new Authenticator(sharedTokenAuth, accountStore, Clock.systemUTC());
@@ -217,10 +213,7 @@ public final class SessionResource implements Resource {
         if (!accountStore.isLoaded()) {
             throw new ProblemException(Authenticator.accountsNotLoadedError());
         }
-        var sessionToken =
-                reader.clusterVersion() < MOVABLE_MIN_CLUSTER_VERSION
-                        ? Secrets.newToken()
-                        : Secrets.newMovableToken();
+        var sessionToken = Secrets.newMovableToken();
         var accounts =
                 attempt.invitation()
                         .map(invitation ->
@@ -271,7 +264,7 @@ public final class SessionResource implements Resource {
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
         Passwords.requireUncommon("password", attempt.password(), user.get().name());
-        var passwordHash = Passwords.hash(attempt.password(), reader.clusterVersion());
+        var passwordHash = Passwords.hash(attempt.password());
         var accounts =
                 submit(
                         user.get().name(),
@@ -346,7 +339,7 @@ public final class SessionResource implements Resource {
         var sessionHash = sessionHash(request);
         var oldHash = check.requireCorrectPassword(caller.name(), address, change.password());
         Passwords.requireUncommon("newPassword", change.newPassword(), caller.name());
-        var newHash = Passwords.hash(change.newPassword(), reader.clusterVersion());
+        var newHash = Passwords.hash(change.newPassword());
         submit(
                 caller.name(),
                 address,

@@ -22,7 +22,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import org.slf4j.Logger;
@@ -34,14 +33,12 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A login is not written to the cluster log, so it needs no quorum. A revocation (logout) is
  * written to that log. Each node also keeps the revocations in a file, in case the cluster log is
- * unavailable or the cluster version is too old to replicate them.
+ * unavailable.
  */
 public final class TokenSessions {
     private static final Logger LOG = LoggerFactory.getLogger(TokenSessions.class);
     private static final Duration LIFETIME = Duration.ofHours(12);
     private static final Duration MAX_CLOCK_SKEW = Duration.ofHours(1);
-
-    private static final int MIN_VERSION_FOR_REPLICATION = 4;
 
     private final ClusterReader reader;
     private final EntityRequests entities;
@@ -120,9 +117,7 @@ public final class TokenSessions {
 
     private CompletionStage<Reply<RevokedSessions>> replicate(
             TokenSession session, Optional<AuditRecord> audit) {
-        return reader.clusterVersion() < MIN_VERSION_FOR_REPLICATION
-                ? CompletableFuture.completedFuture(new Reply.Done<>(localRevocations()))
-                : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), audit);
+        return entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), audit);
     }
 
     private synchronized void save() {

@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,19 +35,11 @@ final class EncryptionSync {
     private static final Logger LOG = LoggerFactory.getLogger(EncryptionSync.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
-    /** The first cluster version that supports encryption. */
-    static final int MIN_CLUSTER_VERSION = 2;
-
-    /**
-     * The first cluster version in which {@code tunnel.encrypt} takes effect. Before that, a
-     * containerized node could be rolled back to an image that lacks WireGuard.
-     */
-    private static final int CONTAINER_MIN_CLUSTER_VERSION = 4;
-
     private final EntityRequests entities;
     private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
     private final RaftJournal journal;
+    private final BooleanSupplier isStartupReplayDone;
     private final Tunnel tunnel;
     private final boolean isEnabledInSettings;
     private final RemovedPeers removedPeers =
@@ -57,6 +50,7 @@ final class EncryptionSync {
         this.nodeDirectory = node.settings().nodeDirectory();
         this.model = node.model();
         this.journal = node.journal();
+        this.isStartupReplayDone = node.isStartupReplayDone();
         this.tunnel = tunnel;
         this.isEnabledInSettings = node.settings().isEnabled("tunnel.encrypt");
     }
@@ -65,14 +59,10 @@ final class EncryptionSync {
         var state = model.state(Singletons.ENCRYPTION);
         var self = nodeDirectory.self();
         var nodes = memberNames(self);
-        if (journal.clusterVersion() < MIN_CLUSTER_VERSION) {
-            return;
-        }
         if (state.version() == 0) {
-            // Encryption has never been requested, so do not set up a tunnel yet.
-            if (tunnel.isFoundingEncryptedCluster()
-                    || (isEnabledInSettings
-                            && journal.clusterVersion() >= CONTAINER_MIN_CLUSTER_VERSION)) {
+            // Encryption has never been requested, or this node has yet to read that it was.
+            if (isStartupReplayDone.getAsBoolean()
+                    && (tunnel.isFoundingEncryptedCluster() || isEnabledInSettings)) {
                 submit(new EncryptionInput.EnableByDefault());
             }
             return;

@@ -34,7 +34,6 @@ final class MembershipSync {
     /** At one poll per second, this outlasts any Raft configuration change. */
     private static final int POLLS_TO_CONFIRM_REVOCATION = 30;
 
-    private static final int ADDRESS_CHANGE_CLUSTER_VERSION = 4;
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
@@ -94,8 +93,7 @@ final class MembershipSync {
             applyMembers(members);
         }
         // Each node reports only its own address, so that a typing error on one node cannot spread.
-        if (savedMembers.movedNodes().contains(savedMembers.self())
-                && journal.clusterVersion() >= ADDRESS_CHANGE_CLUSTER_VERSION) {
+        if (savedMembers.movedNodes().contains(savedMembers.self())) {
             boolean _ =
                     tryCommit(
                             new MembershipInput.SetAddress(

@@ -2,7 +2,6 @@ package dev.belay.feature.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.Role;
 import dev.belay.http.TestNode;
 import java.util.List;
@@ -10,8 +9,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class LocalAccountsTest {
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
     private final LoginClient admin = LoginClient.withSession(node, "ada", Role.ADMIN);
     private final LoginClient viewer = LoginClient.withSession(node, "bob", Role.VIEWER);
 

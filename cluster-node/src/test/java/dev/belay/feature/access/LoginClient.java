@@ -1,7 +1,6 @@
 package dev.belay.feature.access;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
@@ -20,9 +19,7 @@ final class LoginClient {
     static final String PASSWORD = "correct horse";
 
     private static final SecretHash PASSWORD_HASH =
-            new SecretHash(
-                    PasswordHash.hashAndEncode(
-                            PASSWORD, new byte[PasswordHash.SALT_BYTES], ClusterVersion.NEWEST));
+            new SecretHash(PasswordHash.hashAndEncode(PASSWORD, new byte[PasswordHash.SALT_BYTES]));
 
     private final TestNode node;
     private String token = "";

@@ -28,13 +28,8 @@ class PasswordHashTest {
     }
 
     @Test
-    void writesLegacyFormatBeforeClusterVersion4() {
-        assertThat(PasswordHash.hashAndEncode(PASSWORD, legacySalt(), 3)).isEqualTo(LEGACY_HASH);
-    }
-
-    @Test
-    void writesStandardArgon2FormatSinceClusterVersion4() {
-        assertThat(PasswordHash.hashAndEncode(PASSWORD, legacySalt(), 4))
+    void writesStandardArgon2Format() {
+        assertThat(PasswordHash.hashAndEncode(PASSWORD, legacySalt()))
                 .isEqualTo("$argon2id$v=19$m=19456,t=2,p=1$" + LEGACY_HASH.replace("=", ""));
     }
 

@@ -2,7 +2,6 @@ package dev.belay.feature.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.Endpoint;
@@ -47,7 +46,6 @@ class TokenSessionsTest {
 
     TokenSessionsTest(@TempDir Path directory) throws IOException {
         this.directory = directory;
-        cluster.clusterVersion = 4;
         authenticator = authenticatorFor(TOKEN);
         alpha = startNode("alpha", cluster);
         beta = startNode("beta", cluster);
@@ -149,21 +147,6 @@ class TokenSessionsTest {
 
         assertThat(sessionHttpStatus(startNode("alpha", new FakeCluster()), cookie)).isEqualTo(401);
         assertThat(sessionHttpStatus(startNode("beta", new FakeCluster()), cookie)).isEqualTo(401);
-    }
-
-    @Test
-    void replicatesLogoutOnlyAtClusterVersion4OrLater() throws Exception {
-        cluster.clusterVersion = 3;
-        var cookie = logIn();
-        assertThat(logOut(cookie)).isEqualTo(200);
-        alpha.syncRevocations();
-        assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
-        assertThat(cluster.state(Singletons.REVOKED_SESSIONS).sessions()).isEmpty();
-
-        cluster.clusterVersion = 4;
-        startNode("alpha", cluster).syncRevocations();
-
-        assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
     }
 
     @Test

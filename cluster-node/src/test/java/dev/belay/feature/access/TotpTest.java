@@ -3,7 +3,6 @@ package dev.belay.feature.access;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.Singletons;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
 import dev.belay.http.Json;
@@ -14,8 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class TotpTest {
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
     private final LoginClient ada = LoginClient.withSession(node, "ada", Role.ADMIN);
     private final Secret key =
             new Secret(ada.send("POST", "/session/totp/key", "").body().path("key").asText());
