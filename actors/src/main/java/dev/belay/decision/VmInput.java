@@ -81,9 +81,7 @@ public sealed interface VmInput {
      *
      * @param baseSpec the spec that {@code spec} was derived from, with any pending change
      */
-    record ChangeOrDefer(VmSpec spec, VmSpec baseSpec) implements Request {
-        public static final int MIN_CLUSTER_VERSION = 4;
-    }
+    record ChangeOrDefer(VmSpec spec, VmSpec baseSpec) implements Request {}
 
     /**
      * Deletes a stopped VM, and records how to create it under the new name. It must still have the

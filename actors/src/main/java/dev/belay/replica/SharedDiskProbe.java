@@ -20,9 +20,6 @@ public record SharedDiskProbe(
         long lockOffset,
         boolean areDisksNew,
         List<String> devicesInUse) {
-    /** From this cluster version on, every node follows safety rule 21 for all kinds of storage. */
-    public static final int MIN_CLUSTER_VERSION = 4;
-
     /** A report that arrives later is ignored. */
     public static final Duration TIMEOUT = Duration.ofSeconds(6);
 

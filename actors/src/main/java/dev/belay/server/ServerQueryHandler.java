@@ -3,7 +3,6 @@ package dev.belay.server;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.ClusterImage;
@@ -202,26 +201,6 @@ public final class ServerQueryHandler {
         @Override
         public void handle(QueryContext context) {
             replyWithChannel(context.inspector().openGuestEndpoint(vm, endpoint), replyTo, context);
-        }
-    }
-
-    /**
-     * The older variant of {@link StartBackup} that is used while the cluster version is below 3.
-     */
-    public record StartLegacyBackup(
-            ReplicaId replica,
-            @WireName("order") BackupParameters parameters,
-            ActorRef<ChannelOpened> replyTo)
-            implements ServerNode.Query {
-        @Override
-        public void handle(QueryContext context) {
-            new StartBackup(
-                            new BackupJob(
-                                    parameters,
-                                    new BackupJob.DisksInUse(replica),
-                                    Optional.empty()),
-                            replyTo)
-                    .handle(context);
         }
     }
 

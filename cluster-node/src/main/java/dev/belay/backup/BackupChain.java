@@ -24,7 +24,7 @@ public final class BackupChain {
      */
     public static final int MAX_LENGTH = 64;
 
-    /** The limit outside backup jobs. Belay 0.3.0 cannot verify a longer chain. */
+    /** The limit outside backup jobs. */
     static final int DEFAULT_LENGTH = 16;
 
     /**

@@ -35,9 +35,6 @@ import org.slf4j.LoggerFactory;
  * All file access is blocking.
  */
 public final class BackupWriter {
-    public static final String RETENTION_PAUSED_WARNING =
-            "older backups are not removed until all nodes are updated (belay update)";
-
     private static final Logger LOG = LoggerFactory.getLogger(BackupWriter.class);
 
     private final BackupParameters parameters;
@@ -46,16 +43,13 @@ public final class BackupWriter {
     private final String vm;
     private final Instant createdAt = Instant.now();
 
-    /**
-     * The series that this backup joins, such as the VM's daily backups. Empty while the cluster is
-     * being updated from Belay 0.2.0.
-     */
-    private final Optional<BackupSeries> series;
+    /** The series that this backup joins, such as the VM's daily backups. */
+    private final BackupSeries series;
 
     private final List<String> removedBackups = new ArrayList<>();
 
     /** Identifies this backup's series and its position in that series. */
-    private Optional<BackupManifest.Origin> origin;
+    private BackupManifest.Origin origin;
 
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
@@ -68,18 +62,16 @@ public final class BackupWriter {
      * be frozen meanwhile. Reading the other backups is slow, and is left to {@link
      * #assignSequenceNumber}.
      */
-    public BackupWriter(String vm, BackupParameters parameters, Optional<BackupContext> context)
+    public BackupWriter(String vm, BackupParameters parameters, BackupContext context)
             throws IOException {
         this.vm = vm;
         this.parameters = parameters;
         var requestedPath = Path.of(parameters.directory());
-        series =
-                context.map(backupContext ->
-                        new BackupSeries(requestedPath.resolveSibling(""), vm, backupContext));
+        series = new BackupSeries(requestedPath.resolveSibling(""), vm, context);
 
         finalPath = reserveDirectory(requestedPath);
         unfinishedBackup = new BackupDirectory(unfinishedPath(finalPath));
-        origin = series.map(BackupSeries::unnumberedOrigin);
+        origin = series.unnumberedOrigin();
         try {
             unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         } catch (IOException e) {
@@ -94,7 +86,7 @@ public final class BackupWriter {
                 vm,
                 String.valueOf(finalPath.getFileName()),
                 createdAt.toString(),
-                origin,
+                Optional.of(origin),
                 files,
                 restoredSizeBytes,
                 parent.map(BackupDirectory::name),
@@ -104,15 +96,13 @@ public final class BackupWriter {
     }
 
     public Optional<String> snapshotName() {
-        return series.flatMap(backupSeries -> backupSeries.context().options().snapshotName());
+        return series.context().options().snapshotName();
     }
 
     /** Assigns the next sequence number in the series. Call this before copying the disks. */
     public void assignSequenceNumber() throws IOException {
-        if (series.isPresent()) {
-            origin = Optional.of(series.get().nextOrigin());
-            unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
-        }
+        origin = series.nextOrigin();
+        unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
     }
 
     /**
@@ -120,11 +110,7 @@ public final class BackupWriter {
      * {@link #assignSequenceNumber}.
      */
     public void chooseParent() throws IOException {
-        var choice =
-                series.isPresent()
-                        ? series.get()
-                                .findParent(createdAt, origin.orElseThrow(), parameters.keepCount())
-                        : Optional.<BackupSeries.Parent>empty();
+        var choice = series.findParent(createdAt, origin, parameters.keepCount());
         parent = choice.map(BackupSeries.Parent::backup);
         parentManifest = choice.flatMap(chosen -> chosen.newestDuplicate().manifest());
         // Record the parent in the manifest now, so that no other server prunes the parent while
@@ -242,13 +228,9 @@ public final class BackupWriter {
 
     public void removeAbandonedBackups() {
         try {
-            if (series.isPresent()) {
-                removedBackups.addAll(
-                        series.get()
-                                .removeAbandoned(
-                                        Files.getLastModifiedTime(unfinishedBackup.path())
-                                                .toInstant()));
-            }
+            removedBackups.addAll(
+                    series.removeAbandoned(
+                            Files.getLastModifiedTime(unfinishedBackup.path()).toInstant()));
         } catch (IOException e) {
             LOG.warn("Cannot remove unfinished backups next to {}", finalPath, e);
         }
@@ -295,17 +277,14 @@ public final class BackupWriter {
      */
     public BackupSeries.PruneResult prune(RemovalGuard guard) {
         var warnings = new ArrayList<String>();
-        if (parameters.keepCount() > 0 && series.isEmpty()) {
-            warnings.add(RETENTION_PAUSED_WARNING);
-        } else if (parameters.keepCount() > 0) {
+        if (parameters.keepCount() > 0) {
             try {
                 var pruned =
-                        series.orElseThrow()
-                                .prune(
-                                        new BackupDirectory(finalPath),
-                                        parameters.keepCount(),
-                                        parameters.protectedDirectories(),
-                                        guard);
+                        series.prune(
+                                new BackupDirectory(finalPath),
+                                parameters.keepCount(),
+                                parameters.protectedDirectories(),
+                                guard);
                 removedBackups.addAll(pruned.removed());
                 warnings.addAll(pruned.warnings());
             } catch (IOException | UncheckedIOException e) {

@@ -1941,7 +1941,7 @@ paths:
       x-role: operator
       summary: Protect a backup from retention and removal for 15 minutes
       description: >-
-        Repeat the request to renew the pin. Requires the operator role for all VMs. Has no effect until the update from 0.3.0 is final.
+        Repeat the request to renew the pin. Requires the operator role for all VMs.
       parameters:
         - {name: folder, in: query, required: true, description: The absolute path of the backup, schema: {type: string}}
       responses:
@@ -2221,7 +2221,7 @@ paths:
       x-role: viewer
       summary: Get the latest load sample of each server and running VM
       responses:
-        '200': {description: The samples by name. Empty until an update from 0.3.0 is final, content: {application/json: {schema: {$ref: '#/components/schemas/LatestLoad'}}}}
+        '200': {description: The samples by name, content: {application/json: {schema: {$ref: '#/components/schemas/LatestLoad'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}

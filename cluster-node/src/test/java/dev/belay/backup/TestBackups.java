@@ -44,7 +44,7 @@ public record TestBackups(Path target) {
                                 SPEC,
                                 keepCount,
                                 Set.of(protectedDirectories)),
-                        Optional.of(context));
+                        context);
         writer.assignSequenceNumber();
         Files.write(
                 writer.imagePath("root"),

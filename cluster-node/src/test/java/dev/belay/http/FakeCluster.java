@@ -20,6 +20,7 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -1001,6 +1002,10 @@ public final class FakeCluster
                                     eligibilityWarnings,
                                     detectedFormats.getOrDefault(
                                             server, formatsFromFileNames(spec)));
+                    case ServerQueryHandler.InspectSharedDisks _ ->
+                            new ServerQueryHandler.SharedDisksInspected(
+                                    new SharedDiskReport(
+                                            List.of(), List.of(), List.of(), Duration.ZERO, true));
                     case ServerQueryHandler.InspectDiskCopy _ ->
                             new ServerQueryHandler.DiskCopyInspected(DiskCopyStatus.MISSING);
                     case ServerQueryHandler.ListDisks _ when isAlpha ->

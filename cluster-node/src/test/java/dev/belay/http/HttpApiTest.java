@@ -19,6 +19,7 @@ import dev.belay.model.WireNames;
 import dev.belay.spec.SpecFields;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -82,6 +83,8 @@ class HttpApiTest {
         var body = node.createVm("web").body();
 
         var expectedFields = new HashSet<>(SpecFields.fieldNames());
+        // Only VMs from earlier releases lack these.
+        Collections.addAll(expectedFields, "vapic", "cpu", "uuid", "rng");
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
                 .filter(name -> !name.equals("spec") && !name.equals("pending"))

@@ -12,8 +12,8 @@ import java.util.Optional;
 /**
  * The input that a server needs to create a backup and then remove expired backups.
  *
- * @param context the cluster's records of earlier backups. It is empty during an upgrade from Belay
- *     0.2.0, because old nodes do not send it. No backups are removed in that case.
+ * @param context the cluster's records of earlier backups. It is always present, and optional only
+ *     because that is its wire format.
  */
 public record BackupJob(
         @WireName("order") BackupParameters parameters,

@@ -21,8 +21,6 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     public static final Duration LIFETIME = Duration.ofMinutes(15);
     public static final Duration RENEWAL_INTERVAL = LIFETIME.dividedBy(3);
 
-    public static final int MIN_CLUSTER_VERSION = 4;
-
     /** Limits the number of locks, because they must all fit into one message between nodes. */
     private static final int MAX_LOCKS = 200;
 

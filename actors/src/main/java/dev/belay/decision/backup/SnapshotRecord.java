@@ -24,8 +24,6 @@ public record SnapshotRecord(
         ServerName node,
         @WireName("folder") String directory,
         String error) {
-    public static final int MIN_CLUSTER_VERSION = 4;
-
     private static final int MAX_ERROR_LENGTH = 400;
     private static final int MAX_FAILED_RECORDS = 20;
 

@@ -16,14 +16,12 @@ public final class DrillPreconditions {
      * Returns the reason why the server cannot be isolated now, or empty if it can.
      *
      * @param self the node that would monitor the drill
-     * @param versionError present if the cluster version does not support drills
      * @param needsPowerOffConsent true if a fence agent could power off the server but the operator
      *     has not allowed that
      */
     public static Optional<String> refusalReason(
             ServerName server,
             ServerName self,
-            Optional<String> versionError,
             boolean needsPowerOffConsent,
             ObservedCluster cluster,
             Instant now) {
@@ -32,12 +30,8 @@ public final class DrillPreconditions {
                     "%s is isolated during its own drill and cannot monitor it. Start the drill from another node"
                             .formatted(server));
         }
-        return versionError
-                .or(() ->
-                        Drill.refusalReason(
-                                requireNode(server, cluster),
-                                cluster,
-                                forecast(server, cluster, now)))
+        return Drill.refusalReason(
+                        requireNode(server, cluster), cluster, forecast(server, cluster, now))
                 .or(() ->
                         needsPowerOffConsent
                                 ? Optional.of(

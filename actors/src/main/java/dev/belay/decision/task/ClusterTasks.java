@@ -16,7 +16,6 @@ import java.util.stream.Stream;
  */
 public record ClusterTasks(List<TaskRecord> tasks, List<Long> canceledIds) {
     public static final ClusterTasks NONE = new ClusterTasks(List.of(), List.of());
-    public static final int MIN_CLUSTER_VERSION = 4;
     static final int MAX_FINISHED = 50;
     static final int MAX_RUNNING = 100;
 

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
-import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import java.util.ArrayList;
@@ -16,15 +15,7 @@ import java.util.Optional;
 public record BackupList(Session session) {
     /** Returns an existing VM's backups and snapshots, including those that cannot be used. */
     public List<ObjectNode> listForVm(String vm) throws InterruptedException {
-        try {
-            return fetchBackups(vm, "?all=true");
-        } catch (CliException e) {
-            if (!e.code().equals("invalid-parameter")) {
-                throw e;
-            }
-            // Belay 0.3.0 and earlier do not support the "all" parameter.
-            return fetchBackups(vm, "");
-        }
+        return fetchBackups(vm, "?all=true");
     }
 
     public List<ObjectNode> listForDeletedVms(Optional<String> vmName) throws InterruptedException {

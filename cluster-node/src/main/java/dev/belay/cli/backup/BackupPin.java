@@ -6,7 +6,6 @@ import dev.belay.cli.common.Session;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.os.PeriodicTask;
 import java.nio.file.Path;
-import java.util.Set;
 import java.util.UUID;
 
 /**
@@ -37,9 +36,9 @@ public final class BackupPin implements AutoCloseable {
                     .sendWithoutBody(
                             "PUT", apiPath + "?folder=" + ApiPaths.encode(directory.toString()));
         } catch (CliException e) {
-            // Continue without a pin if the node is too old (0.3.0 or earlier) or denies
-            // permission. The restore request has its own permission check.
-            if (!Set.of("unknown-path", "forbidden").contains(e.code())) {
+            // Continue without a pin if permission is denied. The restore request has its own
+            // permission check.
+            if (!e.code().equals("forbidden")) {
                 throw e;
             }
         }

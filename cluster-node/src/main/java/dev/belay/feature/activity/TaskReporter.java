@@ -46,7 +46,7 @@ final class TaskReporter {
     }
 
     void poll() {
-        if (reader.clusterVersion() < ClusterTasks.MIN_CLUSTER_VERSION || !reader.isCaughtUp()) {
+        if (!reader.isCaughtUp()) {
             return;
         }
         var known = reader.state(Singletons.TASKS);

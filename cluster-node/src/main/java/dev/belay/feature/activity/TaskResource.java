@@ -50,15 +50,13 @@ record TaskResource(ApiContext api) implements Resource {
         if (api.tasks().list().stream().noneMatch(local -> local.id() == task.id())) {
             api.submit(request, "cancel a task", Singletons.TASKS, input);
         } else {
-            if (api.reader().clusterVersion() >= ClusterTasks.MIN_CLUSTER_VERSION) {
-                // This only records the user. A local task can be canceled without a quorum.
-                var _ =
-                        api.entities()
-                                .request(
-                                        Singletons.TASKS,
-                                        input,
-                                        Optional.of(Caller.of(request).auditRecord(input)));
-            }
+            // This only records the user. A local task can be canceled without a quorum.
+            var _ =
+                    api.entities()
+                            .request(
+                                    Singletons.TASKS,
+                                    input,
+                                    Optional.of(Caller.of(request).auditRecord(input)));
             api.tasks().cancel(task.id());
         }
         return Responses.json(202, task);

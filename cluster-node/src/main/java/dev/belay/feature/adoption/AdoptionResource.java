@@ -12,7 +12,6 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -35,7 +34,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * @param staging empty if this node is a witness
  */
 record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
-    private static final int MIN_CLUSTER_VERSION = 3;
     private static final int MAX_NAME_LENGTH = 255;
 
     /** Limits concurrent jobs, so that blocked threads cannot pile up if libvirt hangs. */
@@ -80,11 +78,6 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                                         fields.text("disks", MAX_NAME_LENGTH)
                                                 .map(AdoptionResource::validateDiskChoice),
                                         dryRun));
-        api.reader()
-                .errorIfVersionBelow(MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
-                });
         return startJob(
                 request,
                 (dryRun ? "Check " : "Adopt ") + FieldReader.toDisplayText(adoptRequest.domain()),

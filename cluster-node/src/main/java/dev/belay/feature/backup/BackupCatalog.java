@@ -27,8 +27,6 @@ import java.util.Set;
  * the snapshot records in the cluster log.
  */
 public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
-    static final int MIN_CLUSTER_VERSION = 3;
-
     /**
      * A VM that was recreated, for example from a backup, has several IDs. This limit ensures that
      * a query with those IDs fits into one cluster message.
@@ -80,14 +78,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     }
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
-        // Servers that run Belay 0.3.0 or older accept only one ID.
-        var vmIds =
-                owner.vmIds().reversed().stream()
-                        .limit(
-                                reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
-                                        ? 1
-                                        : MAX_VM_IDS)
-                        .collect(joining(" "));
+        var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).collect(joining(" "));
         return owner.targetDirectories().isEmpty()
                 ? Map.of()
                 : HandlerGroup.await(

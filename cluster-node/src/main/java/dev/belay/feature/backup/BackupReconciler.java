@@ -55,8 +55,7 @@ final class BackupReconciler {
     }
 
     private void reconcile() {
-        if (node.reader().clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
-                || !node.reader().isCaughtUp()) {
+        if (!node.reader().isCaughtUp()) {
             return;
         }
         boolean isLeader = node.journal().isLeader();

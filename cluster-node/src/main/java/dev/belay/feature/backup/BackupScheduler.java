@@ -22,9 +22,6 @@ import org.slf4j.LoggerFactory;
  * that loses leadership aborts its backup, because the next leader starts that backup again.
  */
 final class BackupScheduler {
-    /** The first cluster version that supports backup plans. */
-    static final int MIN_CLUSTER_VERSION = 2;
-
     private static final Logger LOG = LoggerFactory.getLogger(BackupScheduler.class);
 
     private final ClusterReader reader;

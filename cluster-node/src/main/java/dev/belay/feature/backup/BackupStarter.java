@@ -5,7 +5,6 @@ import static java.util.stream.Collectors.joining;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
-import dev.belay.backup.BackupWriter;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.DiskJob;
@@ -27,17 +26,13 @@ import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.replica.SharedDiskProbe;
-import dev.belay.server.ServerNode;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.javadsl.Source;
 import org.slf4j.Logger;
@@ -56,9 +51,6 @@ record BackupStarter(
         implements BackupService {
     private static final Logger LOG = LoggerFactory.getLogger(BackupStarter.class);
 
-    /** The first cluster version that supports {@link BackupJob}. */
-    private static final int JOBS_MIN_CLUSTER_VERSION = 3;
-
     private static final Duration SHARED_STORAGE_TIMEOUT = Duration.ofSeconds(10);
 
     @Override
@@ -75,18 +67,10 @@ record BackupStarter(
             VmState.Present state, BackupParameters parameters, BackupOptions options) {
         var spec = state.spec();
         boolean isStopped = state instanceof VmState.Stopped;
-        boolean isLegacyCluster = reader.errorIfVersionBelow(JOBS_MIN_CLUSTER_VERSION).isPresent();
         var diskCopies = CompleteDiskCopies.of(state, reader.view());
         var historyContext = history.contextFor(spec, parameters.directory(), options);
         var refusal =
-                reader.errorIfVersionBelow(
-                                isStopped
-                                        ? JOBS_MIN_CLUSTER_VERSION
-                                        : BackupScheduler.MIN_CLUSTER_VERSION)
-                        .or(() ->
-                                reader.errorIfVersionBelow(SharedDiskProbe.MIN_CLUSTER_VERSION)
-                                        .filter(_ -> spec.hasWritableSharedDisk()))
-                        .or(() -> BackupParameters.unsupportedReason(spec))
+                BackupParameters.unsupportedReason(spec)
                         .or(() -> BackupParameters.reasonToStopFirst(spec).filter(_ -> !isStopped))
                         .or(() -> DiskJobConflicts.jobRejectionReason(state, reader.view()))
                         .or(() ->
@@ -101,11 +85,7 @@ record BackupStarter(
         }
         var jobs =
                 diskCopies.stream()
-                        .map(disks ->
-                                new BackupJob(
-                                        parameters,
-                                        disks,
-                                        historyContext.filter(_ -> !isLegacyCluster)))
+                        .map(disks -> new BackupJob(parameters, disks, historyContext))
                         .toList();
         var startReply =
                 isStopped
@@ -119,14 +99,9 @@ record BackupStarter(
                                         options.runsUnattended(),
                                         () -> startOnFirstAvailable(spec, jobs));
         boolean usesVss = !isStopped && spec.guestAgent() && spec.guestOs() == GuestOs.WINDOWS;
-        var replyWithVssWarning =
-                usesVss && !history.hasBackup(spec.name())
-                        ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
-                        : startReply;
-        return isLegacyCluster && parameters.keepCount() > 0
-                ? FileSystemFreeze.withWarning(
-                        replyWithVssWarning, BackupWriter.RETENTION_PAUSED_WARNING)
-                : replyWithVssWarning;
+        return usesVss && !history.hasBackup(spec.name())
+                ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
+                : startReply;
     }
 
     /** A VM may start on any server while its shared disks are read, which spoils the backup. */
@@ -155,9 +130,7 @@ record BackupStarter(
         for (var job : jobs) {
             var reply = recordDiskJob(job, send(job, extraTimeout));
             if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason))) {
-                return job.context().isPresent()
-                        ? reply.map(progress -> recordOnCompletion(job.disks().vm(), progress))
-                        : reply;
+                return reply.map(progress -> recordOnCompletion(job.disks().vm(), progress));
             }
             serversByRefusal.merge(
                     reason,
@@ -180,7 +153,7 @@ record BackupStarter(
         boolean isSnapshot =
                 job.context().flatMap(context -> context.options().snapshotName()).isPresent();
         return job.disks() instanceof BackupJob.DisksInUse(var replicaId)
-                ? new DiskJobRecorder(reader, entities)
+                ? new DiskJobRecorder(entities)
                         .recordIfStarted(
                                 reply,
                                 isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP,
@@ -196,29 +169,14 @@ record BackupStarter(
         try {
             return HandlerGroup.await(
                             servers.openStream(
-                                    server, replyTo -> startMessage(job, replyTo), extraTimeout))
+                                    server,
+                                    replyTo -> new ServerQueryHandler.StartBackup(job, replyTo),
+                                    extraTimeout))
                     .map(ProgressChannel::decode);
         } catch (RuntimeException _) {
             return Reply.conflict(
                     "the request timed out; check that the server is up and the backup storage is responding");
         }
-    }
-
-    private static ServerNode.Message startMessage(
-            BackupJob job, ActorRef<ServerQueryHandler.ChannelOpened> replyTo) {
-        if (job.context().isEmpty() && job.disks() instanceof BackupJob.DisksInUse(var replicaId)) {
-            // Disable pruning, because the server may still run Belay 0.2.0. That release selects
-            // backups by name alone, and could delete the wrong ones.
-            return new ServerQueryHandler.StartLegacyBackup(
-                    replicaId,
-                    new BackupParameters(
-                            job.parameters().directory(),
-                            job.parameters().specification(),
-                            0,
-                            Set.of()),
-                    replyTo);
-        }
-        return new ServerQueryHandler.StartBackup(job, replyTo);
     }
 
     /** Records the completed backup in the cluster log before emitting the last progress line. */

@@ -24,10 +24,6 @@ record LockingBackupRemovalGuard(ClusterReader reader, EntityRequests entities)
 
     @Override
     public void remove(String backupDirectory, Removal removal) throws IOException {
-        if (reader.clusterVersion() < BackupLocks.MIN_CLUSTER_VERSION) {
-            removal.run(BackupParametersFactory.directoriesInUse(reader));
-            return;
-        }
         var lockId = UUID.randomUUID().toString();
         try {
             var updatedLocks =

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
-import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.CompleteDiskCopies;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.vm.lifecycle.PendingChanges;
@@ -135,8 +134,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                 "Clone %s as %s".formatted(vm, cloneName),
                 vm,
                 backupName.isPresent()
-                        ? verifyAndApply(
-                                owner, backupName.get(), guardAgainstPruning(vm, request, action))
+                        ? verifyAndApply(owner, backupName.get(), action)
                         : checkStorageFirst(
                                 vm,
                                 cloneName,
@@ -157,20 +155,6 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var restore = new SharedDiskRestore(api, spec, storage, vm.value());
         var copies = CompleteDiskCopies.of(state, api.reader().view());
         return copies.isEmpty() ? next.get() : restore.check(copies.getFirst().server(), next);
-    }
-
-    /**
-     * Makes the action fail while a backup job runs for the VM, because the job could prune the
-     * backup being read. Newer cluster versions prevent that pruning and need no guard.
-     */
-    private RestoreAction guardAgainstPruning(
-            VmName vm, HttpRequest request, RestoreAction action) {
-        return api.reader().clusterVersion() >= BackupLocks.MIN_CLUSTER_VERSION
-                ? action
-                : (server, spec, restoredBytes) -> {
-                    restorer(request).requireNoDiskJob(vm);
-                    return action.run(server, spec, restoredBytes);
-                };
     }
 
     private Source<ProgressLine, ?> snapshotAndApply(
@@ -194,11 +178,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var vm = VmResource.parseName(name);
         var backupName = SnapshotResource.requiredParameter(query, "from");
         var restoredName = requireUnusedName(query.text("as").orElse(name), request);
-        var action =
-                guardAgainstPruning(
-                        vm,
-                        request,
-                        vmCreationAction(vm, restoredName, storageChoice(query, request), request));
+        var action = vmCreationAction(vm, restoredName, storageChoice(query, request), request);
         return respondWithTask(
                 request,
                 "Restore " + restoredName,

@@ -60,9 +60,6 @@ public final class SnapshotRecorder {
      */
     Source<ProgressLine, ?> takeSnapshot(
             BackupOwner owner, String name, Supplier<Source<ProgressLine, ?>> startSnapshot) {
-        if (reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION) {
-            return startSnapshot.get();
-        }
         var vm = owner.vm();
         var id = UUID.randomUUID().toString();
         var attempt = new SnapshotRecord(id, owner.id(), name, Instant.now(), self, "", "");
@@ -147,14 +144,12 @@ public final class SnapshotRecorder {
      */
     boolean recordRemoval(BackupOwner owner, String name, String directory, Caller caller) {
         var input = new BackupPlanInput.RemoveBackup(owner.vm(), owner.id(), name, directory);
-        return reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
-                ? true
-                : commit(
-                        input,
-                        Optional.of(caller.auditRecord(input)),
-                        () ->
-                                storedRecords(owner.id())
-                                        .noneMatch(stored -> stored.isReplacedBy(name, directory)));
+        return commit(
+                input,
+                Optional.of(caller.auditRecord(input)),
+                () ->
+                        storedRecords(owner.id())
+                                .noneMatch(stored -> stored.isReplacedBy(name, directory)));
     }
 
     private boolean commit(

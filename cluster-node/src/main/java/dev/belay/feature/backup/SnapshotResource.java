@@ -149,11 +149,6 @@ record SnapshotResource(
                             .formatted(QueryParameters.toDisplayText(snapshotName)),
                     "Use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit.");
         }
-        api.reader()
-                .errorIfVersionBelow(BackupCatalog.MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
-                });
         var targetDirectory =
                 api.state(Singletons.BACKUP_PLANS)
                         .find(vm)

@@ -32,9 +32,6 @@ import org.slf4j.LoggerFactory;
 public final class DrillRunner implements DrillService {
     private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
 
-    /** The first cluster version whose servers can isolate themselves. */
-    static final int MIN_CLUSTER_VERSION = 2;
-
     /**
      * The time allowed for a node to rejoin after its isolation ends. This includes a restart,
      * because the process of an isolated node often exits.
@@ -109,7 +106,6 @@ public final class DrillRunner implements DrillService {
         return DrillPreconditions.refusalReason(
                 server,
                 nodeDirectory.self(),
-                reader.errorIfVersionBelow(MIN_CLUSTER_VERSION),
                 !allowPowerOff && hasFenceAgent.test(server),
                 ClusterObserver.observe(reader),
                 clock.instant());

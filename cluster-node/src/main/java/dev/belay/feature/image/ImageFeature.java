@@ -10,9 +10,6 @@ import java.util.Optional;
 
 /** Wires up cluster images: disk images and ISOs that are copied to every server. */
 public final class ImageFeature {
-    /** The first cluster version that supports images. */
-    static final int MIN_CLUSTER_VERSION = 2;
-
     private ImageFeature() {}
 
     /** Creates the feature. A witness neither transfers nor syncs images. */

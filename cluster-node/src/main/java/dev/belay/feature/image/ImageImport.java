@@ -24,14 +24,12 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> add(
             String name, String file, AuditRecord audit) {
-        var versionError = node.reader().errorIfVersionBelow(ImageFeature.MIN_CLUSTER_VERSION);
         var imageStore = node.inspector().map(ServerInspector::images).orElse(null);
-        if (versionError.isPresent() || !(imageStore instanceof ImageJobs jobs)) {
+        if (!(imageStore instanceof ImageJobs jobs)) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
-                            versionError.orElse(
-                                    "%s is a witness and does not store images. Send the request to a server that has the file"
-                                            .formatted(node.settings().self().name()))));
+                            "%s is a witness and does not store images. Send the request to a server that has the file"
+                                    .formatted(node.settings().self().name())));
         }
         var job = jobs.startImport(name, file, image -> recordImage(image, audit));
         return HandlerGroup.supplyAsync(() -> {

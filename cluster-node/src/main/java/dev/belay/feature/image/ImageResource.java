@@ -338,9 +338,6 @@ public record ImageResource(
      * server's copy. An empty string means that the copy is complete.
      */
     private Map<ServerName, Map<String, String>> queryImageProblems() {
-        if (api.reader().errorIfVersionBelow(ImageFeature.MIN_CLUSTER_VERSION).isPresent()) {
-            return Map.of();
-        }
         var replies = HandlerGroup.await(api.servers().askAll(ServerQueryHandler.ListImages::new));
         return replies.entrySet().stream()
                 .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));

@@ -3,7 +3,6 @@ package dev.belay.feature.importing;
 import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.feature.vm.StorageChoice;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -11,7 +10,6 @@ import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
@@ -42,8 +40,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * the source, must be accessible on this server.
  */
 record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
-    private static final int MIN_CLUSTER_VERSION = 3;
-
     /** Limits concurrent reads, so that blocked threads cannot pile up if a network share hangs. */
     private static final Semaphore SOURCE_READ_PERMITS = new Semaphore(8);
 
@@ -90,9 +86,6 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
             return preview(pendingPlan.join());
         }
         var creator = new VmCreator(api, caller);
-        if (!importRequest.storage().equals(StorageChoice.DEFAULT)) {
-            creator.requireSharedStorageSupport();
-        }
         var validatedPlan =
                 pendingPlan.thenCompose(loadedPlan ->
                         HandlerGroup.supplyAsync(() -> {
@@ -121,11 +114,6 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     }
 
     private void validate(ImportPlan plan, VmCreator creator, ServerName self) {
-        api.reader()
-                .errorIfVersionBelow(MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
-                });
         var fatalErrors = plan.fatalErrors();
         if (!fatalErrors.isEmpty()) {
             throw invalidSource(

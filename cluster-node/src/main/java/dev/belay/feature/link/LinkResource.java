@@ -27,7 +27,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /cluster/links}. */
 record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Resource {
-    private static final int MIN_CLUSTER_VERSION = 4;
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
     private static final long POLL_MILLIS = 250;
 
@@ -56,7 +55,6 @@ record LinkResource(ApiContext api, Supplier<LinkSurvey> surveys) implements Res
     private HttpResponse add(HttpRequest request) {
         var query = QueryParameters.parseAndValidate(request, "subnet", "prefer");
         var subnet = parseSubnet(query);
-        refuseIfPresent(api.reader().errorIfVersionBelow(MIN_CLUSTER_VERSION));
         var survey = HandlerGroup.callBlocking(surveys);
         var link = survey.linkFor(subnet, query.flag("prefer", false));
         refuseIfPresent(survey.refusalToAdd(link));

@@ -5,7 +5,6 @@ import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.model.ServerName;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.List;
@@ -17,8 +16,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /bridges}, which lists the networks that VMs can be attached to. */
 record BridgeResource(ApiContext api) implements Resource {
-    private static final int MIN_CLUSTER_VERSION = 3;
-
     private record Bridge(String name, List<String> servers) {}
 
     @Override
@@ -28,15 +25,11 @@ record BridgeResource(ApiContext api) implements Resource {
 
     private HttpResponse list(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        List<ServerName> serversToQuery =
-                api.reader().clusterVersion() < MIN_CLUSTER_VERSION
-                        ? List.of()
-                        : api.servers().reachableServers();
         var replies =
                 HandlerGroup.await(
                         api.servers()
                                 .askEach(
-                                        serversToQuery,
+                                        api.servers().reachableServers(),
                                         ServerQueryHandler.ListBridges::new,
                                         Duration.ofSeconds(1)));
         var serversByBridge = new TreeMap<String, Set<String>>();

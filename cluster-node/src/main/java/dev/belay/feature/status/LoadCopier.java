@@ -14,8 +14,6 @@ import java.util.Optional;
 
 /** Copies the load samples of the next server by name, so that they survive its failure. */
 record LoadCopier(NodeContext node, LoadHistory history) {
-    static final int MIN_CLUSTER_VERSION = 4;
-
     /** Short enough to see every sample. */
     private static final Duration INTERVAL = LoadHistory.SAMPLE_INTERVAL.dividedBy(2);
 
@@ -25,17 +23,14 @@ record LoadCopier(NodeContext node, LoadHistory history) {
     }
 
     private void copy() {
-        if (node.reader().clusterVersion() >= MIN_CLUSTER_VERSION) {
-            var source =
-                    nextAfter(node.settings().self().name(), node.servers().reachableServers());
-            Await.result(
-                            node.servers()
-                                    .askEach(
-                                            source.stream().toList(),
-                                            ServerQueryHandler.GetLatestLoad::new,
-                                            ServerQueries.DEFAULT_TIMEOUT))
-                    .forEach((server, reply) -> history.addCopies(server, reply.samples()));
-        }
+        var source = nextAfter(node.settings().self().name(), node.servers().reachableServers());
+        Await.result(
+                        node.servers()
+                                .askEach(
+                                        source.stream().toList(),
+                                        ServerQueryHandler.GetLatestLoad::new,
+                                        ServerQueries.DEFAULT_TIMEOUT))
+                .forEach((server, reply) -> history.addCopies(server, reply.samples()));
     }
 
     static Optional<ServerName> nextAfter(ServerName self, List<ServerName> servers) {

@@ -30,9 +30,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * for itself and for the VMs that ran on it, and copies of another server's.
  */
 record UsageHistoryResource(ApiContext api) implements Resource {
-    /** Below this cluster version, no server is asked and the history is empty. */
-    private static final int MIN_CLUSTER_VERSION = 3;
-
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
 
     @Override
@@ -52,7 +49,7 @@ record UsageHistoryResource(ApiContext api) implements Resource {
         HandlerGroup.await(
                         api.servers()
                                 .askEach(
-                                        serversWithCopies(),
+                                        api.servers().reachableServers(),
                                         ServerQueryHandler.GetLatestLoad::new,
                                         ASK_TIMEOUT))
                 .forEach((server, reply) ->
@@ -65,12 +62,6 @@ record UsageHistoryResource(ApiContext api) implements Resource {
                                     }
                                 }));
         return Responses.json(200, latest);
-    }
-
-    private List<ServerName> serversWithCopies() {
-        return api.reader().clusterVersion() < LoadCopier.MIN_CLUSTER_VERSION
-                ? List.of()
-                : api.servers().reachableServers();
     }
 
     private HttpResponse showVmLoad(String name, HttpRequest request) {
@@ -97,7 +88,7 @@ record UsageHistoryResource(ApiContext api) implements Resource {
         var copies =
                 api.servers()
                         .<ServerQueryHandler.LoadResponse>askEach(
-                                serversWithCopies(),
+                                api.servers().reachableServers(),
                                 replyTo ->
                                         new ServerQueryHandler.GetCopiedLoad(
                                                 servers.getFirst(), wholeDay, replyTo),
@@ -119,9 +110,7 @@ record UsageHistoryResource(ApiContext api) implements Resource {
                 HandlerGroup.await(
                         api.servers()
                                 .<ServerQueryHandler.LoadResponse>askEach(
-                                        api.reader().clusterVersion() < MIN_CLUSTER_VERSION
-                                                ? List.of()
-                                                : servers,
+                                        servers,
                                         replyTo ->
                                                 new ServerQueryHandler.GetLoad(
                                                         vm, wholeDay, replyTo),

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupLocks;
@@ -23,31 +22,25 @@ import org.apache.pekko.stream.javadsl.Source;
  * prevents the removal of a backup. The pin is needed until the cluster log records that a VM uses
  * the backup (safety rule 33).
  */
-public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwaiter replyAwaiter) {
+public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
     public BackupPins(ApiContext api) {
-        this(api.reader(), api.entities(), api.replyAwaiter());
+        this(api.entities(), api.replyAwaiter());
     }
 
-    /**
-     * Takes or renews a pin. This method does nothing if the cluster version is too old to support
-     * pins.
-     */
+    /** Takes or renews a pin. */
     public void pin(String pinId, String directory) {
-        sendIfSupported(new BackupLocks.LockBackup(pinId, directory, false));
+        send(new BackupLocks.LockBackup(pinId, directory, false));
     }
 
     public void unpin(String pinId) {
         try {
-            sendIfSupported(new BackupLocks.UnlockBackup(pinId));
+            send(new BackupLocks.UnlockBackup(pinId));
         } catch (ProblemException _) {
             // The failure is harmless, because a leftover pin expires.
         }
     }
 
-    private void sendIfSupported(BackupLocks.Input request) {
-        if (reader.clusterVersion() < BackupLocks.MIN_CLUSTER_VERSION) {
-            return;
-        }
+    private void send(BackupLocks.Input request) {
         var reply =
                 replyAwaiter.awaitOrThrowNotResponding(
                         entities.request(Singletons.BACKUP_LOCKS, request, Optional.empty()));

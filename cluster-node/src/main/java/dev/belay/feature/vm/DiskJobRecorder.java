@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.VmInput;
@@ -15,9 +14,7 @@ import java.time.Instant;
  * Records a running {@link DiskJob}, such as a backup, in the VM's state. Planned changes to the VM
  * then wait for the job.
  */
-public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
-    private static final int MIN_CLUSTER_VERSION = 4;
-
+public record DiskJobRecorder(EntityRequests entities) {
     /**
      * The guest's file systems may stay frozen until the job is recorded. This timeout keeps the
      * freeze short.
@@ -34,8 +31,7 @@ public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
      */
     public <T> Reply<T> recordIfStarted(
             Reply<T> startReply, DiskJob.Kind kind, ReplicaId replicaId) {
-        if (!(startReply instanceof Reply.Done)
-                || reader.errorIfVersionBelow(MIN_CLUSTER_VERSION).isPresent()) {
+        if (!(startReply instanceof Reply.Done)) {
             return startReply;
         }
         var now = Instant.now();

@@ -21,20 +21,12 @@ import java.util.TreeSet;
  * is checked in advance because neither operation can be canceled once it is committed.
  */
 record DiskPreflight(VmCreationHandler creationHandler) {
-    private static final int MIN_CLUSTER_VERSION = 3;
-
     /**
      * Returns the storage status of each server that responds, or throws if a backup, snapshot or
      * resize may be running. A resize or revert would abort a running backup. A running backup
      * might also prune data that a revert needs.
      */
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> requireNoDiskJob(VmName vm) {
-        creationHandler
-                .reader()
-                .errorIfVersionBelow(MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw conflict(reason, "Finish the update first, or stop the VM.");
-                });
         // Require a reply from each server with up-to-date disks, because backups run there.
         // Exclude unreachable servers, so that a failed server cannot block a revert.
         var requiredServers =

@@ -8,15 +8,12 @@ import dev.belay.decision.QemuInfo;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.placement.CommonCpuFlags;
 import dev.belay.decision.vm.placement.DeviceIdentity;
-import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.http.Problem;
-import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.NicAddresses;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.BootOrder;
 import dev.belay.model.spec.CpuLevel;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
@@ -33,13 +30,6 @@ import java.util.stream.IntStream;
  * automatic.
  */
 record HardwareResolver(ClusterReader reader) {
-    private static final int HARDWARE_MIN_CLUSTER_VERSION = 3;
-    private static final int SLOTS_MIN_CLUSTER_VERSION = 4;
-
-    /**
-     * Resolves the hardware of a new VM. Until all nodes support hardware settings, omitted
-     * settings stay unspecified, so that nodes on an old release can run the VM.
-     */
     VmSpec forNewVm(VmSpec spec) {
         var automaticValues =
                 generateAutomaticValues(spec, Hardware.UNSPECIFIED.withCpu(commonCpuLevel(spec)));
@@ -49,13 +39,10 @@ record HardwareResolver(ClusterReader reader) {
                         && spec.firmware() != Firmware.BIOS
                         && spec.disks().size() < SpecReader.MAX_DISKS;
         var defaults =
-                reader.clusterVersion() < HARDWARE_MIN_CLUSTER_VERSION
-                        ? Hardware.UNSPECIFIED
-                        : automaticValues
-                                .withRng(Optional.of(true))
-                                .withTpm(Optional.of(needsTpm))
-                                .withGenerationId(
-                                        automaticValues.generationId().filter(_ -> isWindows));
+                automaticValues
+                        .withRng(Optional.of(true))
+                        .withTpm(Optional.of(needsTpm))
+                        .withGenerationId(automaticValues.generationId().filter(_ -> isWindows));
         // A generation ID in the request comes from a backup or another VM. It must not be reused,
         // so a new ID is generated.
         var requested =
@@ -105,30 +92,6 @@ record HardwareResolver(ClusterReader reader) {
             throw RequestBody.invalidFieldsError(Problem.Code.INVALID_SPEC, errors);
         }
         return spec;
-    }
-
-    /**
-     * Until all nodes support device slots, boot orders and CPU flags, a specification that uses
-     * them cannot even be sent to a server for validation.
-     */
-    void requireSupportedByCluster(VmSpec spec) {
-        if (spec.disks().stream().anyMatch(DiskSpec::isOnCephOrLun)
-                || LateWrites.blockDevice(spec).isPresent()) {
-            SharedDiskSurvey.requireSupportedByCluster(reader);
-        }
-        if (spec.slots().isEmpty()
-                && spec.bootOrder().isEmpty()
-                && spec.healthCheck().isEmpty()
-                && spec.hardware().cpuFlagsOrEmpty().isEmpty()) {
-            return;
-        }
-        reader.errorIfVersionBelow(SLOTS_MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw ProblemException.conflict(
-                            "Cannot store the VM's device slots, boot order, health check or CPU flags yet: %s.%s"
-                                    .formatted(reason, VmResource.NOTHING_CHANGED),
-                            "Try again when the update is final.");
-                });
     }
 
     CommonCpuFlags commonCpuFlags(VmSpec spec) {

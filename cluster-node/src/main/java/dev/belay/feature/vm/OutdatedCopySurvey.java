@@ -37,14 +37,7 @@ record OutdatedCopySurvey(
         ClusterView cluster,
         OutdatedCopies history,
         Map<ServerName, DiskCopyStatus> statuses) {
-    private static final int MIN_CLUSTER_VERSION = 4;
-
     static OutdatedCopySurvey take(Present state, ClusterReader reader, ServerQueries servers) {
-        reader.errorIfVersionBelow(MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw ProblemException.conflict(
-                            ReplyAwaiter.asSentence(reason), "Finish the update first.");
-                });
         var diskHistory = state.vm().diskHistory().withoutOrphanedDisks();
         var statuses = new HashMap<ServerName, DiskCopyStatus>();
         HandlerGroup.await(

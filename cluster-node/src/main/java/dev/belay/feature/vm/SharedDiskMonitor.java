@@ -11,7 +11,6 @@ import dev.belay.model.ServerName;
 import dev.belay.os.Await;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.TimeMark;
-import dev.belay.replica.SharedDiskProbe;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -79,7 +78,7 @@ public final class SharedDiskMonitor {
         listDisksForDoctor();
         var vms = localVms();
         checks.keySet().retainAll(vms.stream().map(VmState.Running::replicaId).toList());
-        if (vms.isEmpty() || node.reader().clusterVersion() < SharedDiskProbe.MIN_CLUSTER_VERSION) {
+        if (vms.isEmpty()) {
             return;
         }
         var reachableServers = Set.copyOf(node.servers().reachableServers());

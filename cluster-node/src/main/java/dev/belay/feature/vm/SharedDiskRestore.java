@@ -101,9 +101,6 @@ public final class SharedDiskRestore {
     /** Checks all targets without writing, and then continues with {@code next}. */
     public Source<ProgressLine, ?> check(
             ServerName server, Supplier<Source<ProgressLine, ?>> next) {
-        if (isNeeded()) {
-            SharedDiskSurvey.requireSupportedByCluster(api.reader());
-        }
         var steps = new ArrayList<Supplier<Source<ProgressLine, ?>>>();
         disksToWrite().forEach(disk -> steps.add(() -> send(server, disk, Optional.empty())));
         steps.add(next);

@@ -39,16 +39,6 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
     /** No lock test limits this, and a silent server causes a refusal. */
     private static final Duration DEVICE_TIMEOUT = Duration.ofSeconds(15);
 
-    static void requireSupportedByCluster(ClusterReader reader) {
-        reader.errorIfVersionBelow(SharedDiskProbe.MIN_CLUSTER_VERSION)
-                .ifPresent(reason -> {
-                    throw ProblemException.conflict(
-                            "Cannot use that storage yet: %s.%s"
-                                    .formatted(reason, VmResource.NOTHING_CHANGED),
-                            "Try again when the update is final.");
-                });
-    }
-
     List<ServerName> serversFor(VmSpec spec) {
         return allServers().stream().filter(spec.placement()::allows).toList();
     }
@@ -73,7 +63,7 @@ record SharedDiskSurvey(ClusterReader reader, ServerQueries servers) {
                 spec.writableSharedDisks().stream()
                         .filter(disk -> !knownPaths.contains(disk.path()))
                         .toList();
-        if (newDisks.isEmpty() || reader.clusterVersion() < SharedDiskProbe.MIN_CLUSTER_VERSION) {
+        if (newDisks.isEmpty()) {
             return;
         }
         var devices = newDisks.stream().filter(SharedDiskSurvey::isDevice).toList();

@@ -30,8 +30,6 @@ import org.apache.pekko.stream.javadsl.Source;
  * streams the progress.
  */
 record VerifyResource(ApiContext api) implements Resource {
-    private static final int MIN_CLUSTER_VERSION = 3;
-
     @Override
     public void register(RouteTable routes) {
         routes.onWithPathParameter("verifyVm", this::verify);
@@ -54,9 +52,7 @@ record VerifyResource(ApiContext api) implements Resource {
     private Reply<Source<ProgressLine, ?>> startVerification(
             VmState.Present state, boolean repair) {
         var refusal =
-                api.reader()
-                        .errorIfVersionBelow(MIN_CLUSTER_VERSION)
-                        .or(() -> DiskJobConflicts.jobRejectionReason(state, api.reader().view()))
+                DiskJobConflicts.jobRejectionReason(state, api.reader().view())
                         .or(() -> diskCopyRefusal(state));
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());
@@ -66,7 +62,7 @@ record VerifyResource(ApiContext api) implements Resource {
         if (!(secondaryReply instanceof Reply.Done<Source<ProgressLine, ?>>(var secondaryStream))) {
             return secondaryReply;
         }
-        var jobRecorder = new DiskJobRecorder(api.reader(), api.entities());
+        var jobRecorder = new DiskJobRecorder(api.entities());
         return mergeStreams(
                 secondaryStream,
                 jobRecorder.recordIfStarted(

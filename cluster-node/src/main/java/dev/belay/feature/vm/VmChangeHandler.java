@@ -168,11 +168,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         return EntityTag.of(SpecFields.toJson(state.vm().requestedSpec()));
     }
 
-    private VmInput.Request toRequest(Present state, VmSpec spec) {
-        var base = state.vm().requestedSpec();
-        return creationHandler.reader().clusterVersion() < VmInput.ChangeOrDefer.MIN_CLUSTER_VERSION
-                ? new VmInput.ChangeSpec(spec, Optional.of(base))
-                : new VmInput.ChangeOrDefer(spec, base);
+    private static VmInput.Request toRequest(Present state, VmSpec spec) {
+        return new VmInput.ChangeOrDefer(spec, state.vm().requestedSpec());
     }
 
     /** Returns to the running hardware. That needs no validation, because the VM has it already. */

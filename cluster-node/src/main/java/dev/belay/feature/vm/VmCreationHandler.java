@@ -63,12 +63,6 @@ record VmCreationHandler(
         RequestSender sender,
         Consumer<List<VmSpec>> startCheck,
         Caller caller) {
-    private static final int SCREEN_MIN_CLUSTER_VERSION = 2;
-
-    private static final int CLOUD_NETWORK_MIN_CLUSTER_VERSION = 3;
-
-    private static final int VAPIC_MIN_CLUSTER_VERSION = 3;
-
     /** Sends a request to a VM's entity, the actor that owns the VM's state. */
     interface RequestSender {
         VmState send(VmName vm, VmInput.Request request);
@@ -131,7 +125,7 @@ record VmCreationHandler(
 
     /** Returns the helper that protects backups from deletion while VMs are created from them. */
     BackupPins backupPins() {
-        return new BackupPins(reader, entities, replyAwaiter);
+        return new BackupPins(entities, replyAwaiter);
     }
 
     private HttpResponse create(
@@ -223,25 +217,14 @@ record VmCreationHandler(
 
     /**
      * Applies the defaults for new VMs. For example, a new VM gets a screen, and its VAPIC (QEMU's
-     * APIC option ROM) is disabled. A default is applied only if all nodes support it.
+     * APIC option ROM) is disabled.
      */
     private VmSpec withDefaultHardware(VmSpec spec) {
-        boolean supportsScreens = reader.clusterVersion() >= SCREEN_MIN_CLUSTER_VERSION;
         return new HardwareResolver(reader)
                 .forNewVm(spec)
-                .withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> supportsScreens)))
-                .withVapic(
-                        spec.vapic()
-                                .or(() ->
-                                        Optional.of(false)
-                                                .filter(_ ->
-                                                        reader.clusterVersion()
-                                                                >= VAPIC_MIN_CLUSTER_VERSION)))
-                .withDefaultNetworkRefresh(
-                        Optional.of(true)
-                                .filter(_ ->
-                                        reader.clusterVersion()
-                                                >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
+                .withScreen(spec.screen().or(() -> Optional.of(true)))
+                .withVapic(spec.vapic().or(() -> Optional.of(false)))
+                .withDefaultNetworkRefresh(Optional.of(true));
     }
 
     /**
@@ -295,7 +278,6 @@ record VmCreationHandler(
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         requireNoConflicts(spec, batch);
-        new HardwareResolver(reader).requireSupportedByCluster(spec);
         var reports = queries.checkEligibility(specForServers);
         placementValidator.requireEligibleServer(spec, reports);
         new SharedDiskSurvey(reader, queries.serverQueries()).requireSafeNewDisks(spec);

@@ -62,11 +62,6 @@ public final class VmCreator {
         return DiskReuse.findAvailable(vm, state, HandlerGroup.await(diskFilesFuture));
     }
 
-    /** Throws while some nodes run a release that cannot write to shared storage. */
-    public void requireSharedStorageSupport() {
-        SharedDiskSurvey.requireSupportedByCluster(creationHandler.reader());
-    }
-
     /** Throws if a VM or a server uses the LUN that a disk is about to be copied to. */
     public void requireUnusedDevice(VmName vm, String disk, String target) {
         new SharedDiskSurvey(creationHandler.reader(), creationHandler.queries().serverQueries())

@@ -40,11 +40,6 @@ import java.util.function.Function;
  * query has a timeout. All methods block, except for {@link #openGuestStreams}.
  */
 public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
-    /** The first cluster version in which servers support clock lag queries and guest streams. */
-    private static final int GUEST_ACCESS_MIN_CLUSTER_VERSION = 2;
-
-    private static final int TRANSFERS_MIN_CLUSTER_VERSION = 4;
-
     /**
      * The timeout is short, because an API response should omit the statistics rather than wait for
      * them.
@@ -124,8 +119,7 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
      */
     Optional<Duration> clockLag(Present state) {
         var spec = state.spec();
-        if (!spec.guestAgent()
-                || reader.errorIfVersionBelow(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
+        if (!spec.guestAgent()) {
             return Optional.empty();
         }
         var reply =
@@ -158,9 +152,6 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
 
     /** Returns the data transfer progress, in bytes, for each VM that is starting or syncing. */
     Map<VmName, TransferProgress> transfers(Collection<Present> vms) {
-        if (reader.errorIfVersionBelow(TRANSFERS_MIN_CLUSTER_VERSION).isPresent()) {
-            return Map.of();
-        }
         var replies =
                 HandlerGroup.await(
                         serverQueries.askEach(
@@ -211,13 +202,11 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
                                 reader.nodes().stream()
                                         .anyMatch(node -> node.name().equals(candidate.server())));
         var refusal =
-                reader.errorIfVersionBelow(GUEST_ACCESS_MIN_CLUSTER_VERSION)
-                        .or(() ->
-                                state.spec()
-                                        .adopted()
-                                        .map(_ ->
-                                                "libvirt controls the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
-                                                        .formatted(name)));
+                state.spec()
+                        .adopted()
+                        .map(_ ->
+                                "libvirt controls the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
+                                        .formatted(name));
         return refusal.isPresent() || replicaId.isEmpty()
                 ? CompletableFuture.completedFuture(
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))

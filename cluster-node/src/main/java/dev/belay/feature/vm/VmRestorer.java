@@ -11,7 +11,6 @@ import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -78,10 +77,7 @@ public final class VmRestorer {
     private VmState validateAndCommitRevert(
             VmState.Present state, VmSpec spec, long restoredBytes) {
         var currentSpec = state.spec();
-        // Check first that all nodes support the specification, because the preflight check sends
-        // it to other nodes.
         creationHandler.requireNoConflicts(spec, List.of());
-        new HardwareResolver(creationHandler.reader()).requireSupportedByCluster(spec);
         var preflight =
                 HandlerGroup.supplyAsync(() -> {
                     new DiskPreflight(creationHandler).checkRevert(state, spec, restoredBytes);
@@ -144,16 +140,11 @@ public final class VmRestorer {
         if (previousSpec.disks().equals(vm.spec().disks())) {
             throw ReplacedDisks.nothingToUndoError(name);
         }
-        requireNoDiskJob(name);
+        new DiskPreflight(creationHandler).requireNoDiskJob(name);
         var spec = validateReplacedDisks(revertedSpec(vm.spec(), previousSpec));
         var state = creationHandler.sender().send(name, new VmInput.Revert(spec, vm.spec()));
         return VmView.of(name, state, creationHandler.reader().view())
                 .withWarnings(ReplacedDisks.revertWarning(vm.spec(), spec).stream().toList());
-    }
-
-    /** Throws while a disk job, such as a backup, is running for the VM. */
-    public void requireNoDiskJob(VmName vm) {
-        new DiskPreflight(creationHandler).requireNoDiskJob(vm);
     }
 
     /**

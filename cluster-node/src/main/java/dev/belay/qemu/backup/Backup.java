@@ -71,7 +71,9 @@ public final class Backup {
         }
 
         mount = BackupTarget.check(Path.of(job.parameters().directory()).resolveSibling(""), job);
-        writer = new BackupWriter(job.disks().vm().value(), job.parameters(), job.context());
+        writer =
+                new BackupWriter(
+                        job.disks().vm().value(), job.parameters(), job.context().orElseThrow());
         try {
             source = locator.locate();
         } catch (IOException | RuntimeException e) {

@@ -77,7 +77,8 @@ final class BackupTarget {
                         new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8)
                                 .lines()
                                 .toList());
-        if (job.context().filter(context -> context.options().acceptChangedMount()).isEmpty()) {
+        var context = job.context().orElseThrow();
+        if (!context.options().acceptChangedMount()) {
             Mounts.read()
                     .findMissingMount(realPath)
                     .ifPresent(mountPoint -> {
@@ -87,14 +88,11 @@ final class BackupTarget {
                     });
             var mountCheck = mountCheck(target, mount);
             var problem =
-                    job.context()
-                            .flatMap(context ->
-                                    mountCheck
-                                            .checkEarlierBackupsExist(context)
-                                            .or(() ->
-                                                    mountCheck.checkMountUnchanged(
-                                                            job.disks().server(),
-                                                            context.latestBackupPerServer())));
+                    mountCheck
+                            .checkEarlierBackupsExist(context)
+                            .or(() ->
+                                    mountCheck.checkMountUnchanged(
+                                            job.disks().server(), context.latestBackupPerServer()));
             if (problem.isPresent()) {
                 throw unusableTargetError(problem.get());
             }

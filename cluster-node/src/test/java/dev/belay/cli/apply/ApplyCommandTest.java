@@ -8,7 +8,6 @@ import com.sun.net.httpserver.HttpServer;
 import dev.belay.cli.TestCli;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.vm.CapacityOverride;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.http.MockResponse;
 import dev.belay.http.TestNode;
 import java.io.IOException;
@@ -50,8 +49,7 @@ class ApplyCommandTest {
             directory: /backup
             """;
 
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
 
     @AfterEach
     void close() {

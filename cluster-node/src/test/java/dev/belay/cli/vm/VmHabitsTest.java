@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.cli.TestCli;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.http.FakeCluster;
@@ -27,8 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests commands as users of other products type them. */
 class VmHabitsTest {
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
 
     @AfterEach
     void close() {

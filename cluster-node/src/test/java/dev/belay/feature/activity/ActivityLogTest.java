@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.cli.TestCli;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.FakeCluster;
@@ -25,8 +24,7 @@ import org.junit.jupiter.api.Test;
 class ActivityLogTest {
     private static final VmName WEB = new VmName("web");
 
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
 
     @AfterEach
     void close() {

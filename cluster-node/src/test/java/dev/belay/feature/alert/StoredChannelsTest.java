@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.status.Concern;
 import dev.belay.http.TestNode;
@@ -29,8 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class StoredChannelsTest {
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
 
     @AfterEach
     void close() {

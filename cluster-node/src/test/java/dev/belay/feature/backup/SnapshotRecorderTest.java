@@ -3,7 +3,6 @@ package dev.belay.feature.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.BackupOwners;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.http.Caller;
 import dev.belay.http.FakeCluster;
@@ -21,7 +20,6 @@ class SnapshotRecorderTest {
     /** Simulates a node restart by creating a second recorder. */
     @Test
     void pendingSnapshotFailsAfterNodeRestart() {
-        cluster.clusterVersion = ClusterVersion.NEWEST;
         var createCommand = new VmInput.Create(VmSpec.of(WEB, 64), false);
         assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditRecord(createCommand)))
                 .isCompleted();

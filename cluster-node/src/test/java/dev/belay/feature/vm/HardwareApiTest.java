@@ -233,21 +233,6 @@ class HardwareApiTest {
     }
 
     @Test
-    void refusesToLeaveGapInNicSlotsDuringClusterUpgrade() {
-        node.cluster.clusterVersion = 3;
-        node.cluster.isUpgrading = true;
-        createStoppedVm(", nics: [{bridge: br0}]");
-
-        assertThat(sendSpec("PUT", WEB_PATH, ", nics: [{bridge: br0}, {bridge: br1}]").status())
-                .isEqualTo(202);
-        var refusal = sendSpec("PUT", WEB_PATH, ", nics: [{bridge: br1}]");
-
-        assertThat(refusal.status()).isEqualTo(409);
-        assertThat(refusal.raw().body()).contains("device slots", "update is final");
-        assertThat(sendSpec("PUT", WEB_PATH, ", nics: [{bridge: br0}]").status()).isEqualTo(202);
-    }
-
-    @Test
     void readsStoredSpecThatPredatesSlotsAndCpuFlags() throws IOException {
         createStoppedVm("");
         var spec = node.cluster.vms().getFirst().vm().spec();

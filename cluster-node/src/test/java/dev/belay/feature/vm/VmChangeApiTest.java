@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
 import dev.belay.http.Endpoint;
@@ -14,6 +16,7 @@ import dev.belay.http.TestNode.Response;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import dev.belay.server.ServerQueryHandler;
 import dev.belay.spec.SpecFields;
@@ -91,11 +94,13 @@ class VmChangeApiTest {
     }
 
     @Test
-    void refusesMemoryChangeWhileVmIsRunning() {
+    void defersMemoryChangeWhileVmIsRunning() {
         createWebVm("");
-        var refusal = sendYaml("PUT", WEB_PATH, spec(256, 64));
-        assertThat(refusal.status()).isEqualTo(409);
-        assertThat(errorDetail(refusal)).contains("its memory", "belay vm stop web");
+        var response = sendYaml("PUT", WEB_PATH, spec(256, 64));
+        assertThat(response.status()).isEqualTo(202);
+        assertThat(response.body().path("pending").findValuesAsText("field"))
+                .containsExactly("memoryMiB");
+        assertThat(node.cluster.vms().getFirst().spec().memoryMiB()).isEqualTo(128);
     }
 
     @Test
@@ -311,9 +316,13 @@ class VmChangeApiTest {
     }
 
     @Test
-    void disablesVapicByDefaultOnlyForVmsCreatedAfterUpgrade() {
-        createWebVm("?start=false");
-        node.cluster.finishUpgrade();
+    void disablesVapicByDefaultOnlyForNewVms() {
+        var oldSpec = VmSpec.of(new VmName("web"), 128);
+        var audit = new AuditRecord(Instant.EPOCH, "ada", "", "", "Create");
+        node.cluster
+                .request(oldSpec.name(), new VmInput.Create(oldSpec, false), audit)
+                .toCompletableFuture()
+                .join();
 
         var response = sendYaml("PUT", WEB_PATH, spec(256, 64));
         assertThat(response.status()).isEqualTo(202);
@@ -424,7 +433,10 @@ class VmChangeApiTest {
         assertThat(changed.at("/healthCheck/timeoutSeconds").asInt()).isEqualTo(120);
         assertThat(node.send("PUT", WEB_PATH, "application/json", changed.toString()).status())
                 .isEqualTo(202);
-        assertThat(errorDetail(sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: watchdog}")))
-                .contains("stopped to change its watchdog device");
+        var deferred = sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: watchdog}").body();
+        assertThat(changed.has("pending")).isFalse();
+        assertThat(deferred.path("pending").findValuesAsText("field"))
+                .isNotEmpty()
+                .allMatch(field -> field.startsWith("healthCheck"));
     }
 }

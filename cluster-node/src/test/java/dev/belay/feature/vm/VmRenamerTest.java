@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cli.TestCli;
 import dev.belay.cluster.UnfinishedRenames;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.http.FakeCluster;
@@ -14,8 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class VmRenamerTest {
-    private final TestNode node =
-            new TestNode(cluster -> cluster.clusterVersion = ClusterVersion.NEWEST);
+    private final TestNode node = new TestNode();
 
     @AfterEach
     void close() {

@@ -57,7 +57,7 @@ class RealBackupCloneTest {
                         "web",
                         new BackupParameters(
                                 xfs.resolve("web-1").toString(), TestBackups.SPEC, 0, Set.of()),
-                        Optional.of(context));
+                        context);
         var disk =
                 new SourceDisk(
                         TestBackups.DISK,

@@ -77,9 +77,7 @@ class RealBackupCopyTest {
                         TestBackups.SPEC,
                         0,
                         Set.of());
-        var writer =
-                new BackupWriter(
-                        "web", parameters, Optional.of(TestBackups.context("a", "1", "manual")));
+        var writer = new BackupWriter("web", parameters, TestBackups.context("a", "1", "manual"));
         writer.assignSequenceNumber();
         new BackupDiskCopier(settings, writer, new ProgressStream(), () -> {})
                 .run(
@@ -147,7 +145,7 @@ class RealBackupCopyTest {
                                 new ServerName("alpha"),
                                 VmSpec.of(new VmName("web"), 64),
                                 DiskHistory.HAS_RUN),
-                        Optional.empty());
+                        Optional.of(TestBackups.context("a", "1", "manual")));
         var source = new OfflineSource(Map.of(TestBackups.DISK, disk), 0, () -> {});
         try (var progress =
                 Backup.start(

@@ -36,7 +36,7 @@ import dev.belay.vm.VmEntity;
  * Both are part of the wire format, so a manifest stays the same when its class is renamed. {@code
  * since} gives the cluster version that introduced a type.
  *
- * <p>Messages use class IDs 500 to 799 and 850 to 999. IDs 503, 504, 539, 574, 600 and 610 are
+ * <p>Messages use class IDs 500 to 799 and 850 to 999. IDs 503, 504, 539, 568, 574, 600 and 610 are
  * retired, and must not be reused.
  */
 public final class MessageTypes implements KryoTypes {
@@ -111,7 +111,6 @@ public final class MessageTypes implements KryoTypes {
                 565, "node.OpenGuest", ServerQueryHandler.OpenGuestEndpoint.class, since(2));
         registry.message(566, "node.GuestOpened", ServerQueryHandler.ChannelOpened.class, since(2));
         registry.nested(567, GuestEndpoint.class);
-        registry.message(568, "node.BackUp", ServerQueryHandler.StartLegacyBackup.class, since(2));
         registry.nested(569, BackupParameters.class);
         registry.message(611, "node.StartBackup", ServerQueryHandler.StartBackup.class, since(3));
         registry.nested(612, BackupJob.class, since(3));
