@@ -179,7 +179,7 @@ final class EntityRuntime {
             case VmEvent.SoloGranted(_, var winner, var loser, _)
                     when !config.isEnabled(Rule.SINGLE_WINNER) ->
                     execute(entity, new VmAction.GoSolo(loser, winner));
-            case VmEvent.PairAborted(_, var primary, var secondary, _, _)
+            case VmEvent.PairAborted(_, var primary, var secondary, _, _, _)
                     when !config.isEnabled(Rule.LOCKSTEP_BEFORE_PROMOTION) ->
                     execute(entity, new VmAction.GoSolo(secondary, primary));
             default -> {}

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class PairModel {
     private static final PairAddress LOCKSTEP_ADDRESS =
-            new PairAddress("192.0.2.1", 1, 2, List.of());
+            new PairAddress("192.0.2.1", 1, 2, new PairAddress.RelayPorts(List.of(), 3));
     private static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("192.0.2.1", 2);
     private static final PairAddress MIGRATION_ADDRESS =
             PairAddress.forMigration("192.0.2.1", 1, 2);

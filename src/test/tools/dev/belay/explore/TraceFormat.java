@@ -47,7 +47,7 @@ final class TraceFormat {
             case VmInput.SoloStarted(var winner, var loser, _) ->
                     name + " " + winner.epoch() + " without " + loser.epoch();
             case VmInput.Reserved(var server, _, var epoch) -> name + " " + epoch + " on " + server;
-            case VmInput.ReservationRefused(var server, var epoch, var reason) ->
+            case VmInput.ReservationRefused(var server, var epoch, var reason, _) ->
                     name + " " + epoch + " by " + server + " (" + reason + ")";
             case VmInput.DeadlineExtensionExpired(var peer) -> name + " " + peer.epoch();
             case VmInput.ServerLost(var server, var incarnation, _) ->

@@ -1,5 +1,6 @@
 package dev.belay.explore;
 
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
@@ -48,7 +49,8 @@ public record WorldConfig(
     static final int SERVER_MEMORY_MIB = 8192;
 
     /** The QEMU build of every server. Incompatible builds are covered by unit tests instead. */
-    static final QemuInfo QEMU = new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
+    static final QemuInfo QEMU =
+            new QemuInfo("11.1.3", "pc", "kvm", CpuIdentity.ofModel("default"), Optional.empty());
 
     /**
      * Must be shorter than a lease, and at least two ticks. Heartbeats are checked once per tick,

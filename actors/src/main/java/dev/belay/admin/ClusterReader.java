@@ -1,6 +1,7 @@
 package dev.belay.admin;
 
 import dev.belay.cluster.liveness.NodeReport;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
@@ -55,12 +56,6 @@ public interface ClusterReader {
 
     Readiness readiness();
 
-    /** Returns the cluster version, which identifies the message and storage formats in use. */
-    int clusterVersion();
-
-    /**
-     * Returns the reason why features of the given cluster version are not available yet, or empty
-     * if they are.
-     */
-    Optional<String> errorIfVersionBelow(int requiredVersion);
+    /** Returns whether the cluster version allows the feature. It is false until that is known. */
+    boolean supports(ClusterFeature feature);
 }

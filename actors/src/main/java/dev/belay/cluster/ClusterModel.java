@@ -568,8 +568,6 @@ public final class ClusterModel implements AutoCloseable {
                 state.maintenance(),
                 ServerState.asLive(state).flatMap(ServerState.Live::qemu),
                 ServerState.asLive(state).map(ServerState.Live::components).orElse(List.of()),
-                ServerState.asLive(state)
-                        .map(ServerState.Live::missingPrerequisites)
-                        .orElse(Map.of()));
+                ServerState.asLive(state).map(ServerState.Live::startReports).orElse(Map.of()));
     }
 }

@@ -7,12 +7,10 @@ import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.CpuLevel;
 import java.util.List;
 import java.util.Optional;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The virtual CPU that QEMU provides on one server. It is stored as text in {@link QemuInfo#cpu},
- * whose format cannot change. Releases up to 0.2.0 report only the model.
+ * The virtual CPU that QEMU provides on one server. Releases up to 0.2.0 report only the model.
  *
  * @param vendor empty if only the model is known
  * @param missingFeatures the features that the model includes but the server lacks
@@ -40,9 +38,8 @@ public record CpuIdentity(
      */
     private static final long TSC_TOLERANCE_PPM = 250;
 
-    private static final Pattern DETAILS_PATTERN =
-            Pattern.compile(
-                    "; vendor ([^;]+)(?:; missing ([^;]+))?(?:; TSC (\\d{1,9}) kHz)?(?:; level ([^;]+))?(?:; host (\\w+))?(?:; flags ([^;]+))?(; TSC scaling)?$");
+    /** The CPU of a server that has not reported yet. */
+    public static final CpuIdentity UNKNOWN = ofModel(DEFAULT_MODEL);
 
     public CpuIdentity {
         missingFeatures = missingFeatures.stream().sorted().distinct().toList();
@@ -51,6 +48,10 @@ public record CpuIdentity(
 
     public CpuIdentity(String model, String vendor, List<String> missingFeatures, long tscKhz) {
         this(model, vendor, missingFeatures, tscKhz, Optional.empty(), "", List.of(), false);
+    }
+
+    public static CpuIdentity ofModel(String model) {
+        return new CpuIdentity(model, "", List.of(), 0);
     }
 
     public CpuIdentity withCapabilities(List<String> supportedFlags, boolean canScaleTsc) {
@@ -102,7 +103,7 @@ public record CpuIdentity(
     public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> serverReports) {
         var common = CpuLevel.V3;
         for (var report : serverReports) {
-            var cpu = parse(report.map(QemuInfo::cpu).orElse(DEFAULT_MODEL));
+            var cpu = report.map(QemuInfo::cpu).orElse(UNKNOWN);
             // If the features are unknown, assume x86-64-v2, which every server built since 2011
             // supports.
             var level = cpu.hostFeatureHash.isEmpty() ? Optional.of(CpuLevel.V2) : cpu.level;
@@ -114,23 +115,7 @@ public record CpuIdentity(
         return Optional.of(common).filter(_ -> !serverReports.isEmpty());
     }
 
-    public static CpuIdentity parse(String report) {
-        var text = report.replace(QemuInfo.SECURE_BOOT_SUFFIX, "");
-        var details = DETAILS_PATTERN.matcher(text);
-        if (!details.find()) {
-            return new CpuIdentity(text, "", List.of(), 0);
-        }
-        return new CpuIdentity(
-                text.substring(0, details.start()),
-                details.group(1),
-                details.group(2) == null ? List.of() : List.of(details.group(2).split(" ")),
-                details.group(3) == null ? 0 : Long.parseLong(details.group(3)),
-                Optional.ofNullable(details.group(4)).flatMap(CpuLevel::fromName),
-                details.group(5) == null ? "" : details.group(5),
-                details.group(6) == null ? List.of() : List.of(details.group(6).split(" ", -1)),
-                details.group(7) != null);
-    }
-
+    /** Returns the form that the API and Belay 0.4.0 use, which must not change. */
     public String text() {
         return vendor.isEmpty()
                 ? model

@@ -1,6 +1,7 @@
 package dev.belay.decision;
 
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.WireName;
 import java.time.Duration;
 import java.time.Instant;
@@ -18,6 +19,8 @@ import java.util.Optional;
  * @param to the server that took over; empty until the takeover
  * @param endedAt when the VM was running again. The value is empty until then, and stays empty if
  *     the VM is no longer meant to run.
+ * @param byHealthCheck whether a failed health check caused it, so that it counts toward {@code
+ *     maxRestarts}
  */
 public record Failover(
         int number,
@@ -26,7 +29,8 @@ public record Failover(
         Optional<ServerName> to,
         Instant startedAt,
         Optional<Instant> endedAt,
-        List<Step> steps) {
+        List<Step> steps,
+        @Since(5) boolean byHealthCheck) {
     public static final int PLANNED = 0;
 
     /**
@@ -43,6 +47,17 @@ public record Failover(
 
     public Failover {
         steps = List.copyOf(steps);
+    }
+
+    public Failover(
+            int number,
+            String cause,
+            ServerName from,
+            Optional<ServerName> to,
+            Instant startedAt,
+            Optional<Instant> endedAt,
+            List<Step> steps) {
+        this(number, cause, from, to, startedAt, endedAt, steps, false);
     }
 
     /**
@@ -70,18 +85,26 @@ public record Failover(
     }
 
     /** Converts a planned migration that was interrupted by a failure into a numbered failover. */
-    public Failover asUnplanned(int newNumber, String newCause) {
-        return new Failover(newNumber, newCause, from, to, startedAt, endedAt, steps);
+    public Failover asUnplanned(int newNumber, String newCause, boolean isByHealthCheck) {
+        return new Failover(
+                newNumber, newCause, from, to, startedAt, endedAt, steps, isByHealthCheck);
     }
 
     public Failover withAddedSteps(List<Step> additionalSteps) {
         var allSteps = new ArrayList<>(steps);
         allSteps.addAll(additionalSteps);
-        return new Failover(number, cause, from, to, startedAt, endedAt, allSteps);
+        return new Failover(number, cause, from, to, startedAt, endedAt, allSteps, byHealthCheck);
     }
 
     public Failover completedOn(ServerName server, Instant at) {
         return new Failover(
-                number, cause, from, Optional.of(server), startedAt, Optional.of(at), steps);
+                number,
+                cause,
+                from,
+                Optional.of(server),
+                startedAt,
+                Optional.of(at),
+                steps,
+                byHealthCheck);
     }
 }

@@ -5,9 +5,12 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.GuestProblem;
+import dev.belay.model.spec.HealthVerdict;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -134,8 +137,20 @@ public sealed interface VmInput {
     /** The server has reserved memory for this epoch. */
     record Reserved(ServerName server, Incarnation incarnation, Epoch epoch) implements VmInput {}
 
-    record ReservationRefused(ServerName server, Epoch epoch, @WireName("why") String reason)
-            implements VmInput {}
+    record ReservationRefused(
+            ServerName server,
+            Epoch epoch,
+            @WireName("why") String reason,
+            @Since(5) RefusalReason.Kind kind)
+            implements VmInput {
+        public ReservationRefused(ServerName server, Epoch epoch, RefusalReason reason) {
+            this(server, epoch, reason.text(), reason.kind());
+        }
+
+        public RefusalReason refusalReason() {
+            return new RefusalReason(reason, kind);
+        }
+    }
 
     /** The guest's CPUs are running. */
     record ReplicaStarted(
@@ -190,15 +205,24 @@ public sealed interface VmInput {
     record LockstepGuestPoweredOff(@WireName("right") ReplicaId replicaId) implements VmInput {}
 
     /**
-     * The guest's health as observed from the host. It is only shown to users and triggers no
-     * recovery.
+     * The guest's health as observed from the host. Only a verdict can trigger a recovery.
      *
      * @param problem a user-facing description; empty if the guest is healthy
+     * @param verdict present if the problem is a failed health check
      */
     @WireName("TroubleSeen")
     record GuestHealthReported(
-            @WireName("right") ReplicaId replicaId, @WireName("what") Optional<String> problem)
-            implements VmInput {}
+            @WireName("right") ReplicaId replicaId,
+            @WireName("what") Optional<String> problem,
+            @Since(5) Optional<HealthVerdict> verdict)
+            implements VmInput {
+        public GuestHealthReported(ReplicaId replicaId, Optional<GuestProblem> problem) {
+            this(
+                    replicaId,
+                    problem.map(GuestProblem::description),
+                    problem.flatMap(GuestProblem::verdict));
+        }
+    }
 
     /** A disk failed; the replica is paused and the guest has not seen the error. */
     record DiskFailed(

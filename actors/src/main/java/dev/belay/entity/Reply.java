@@ -1,6 +1,7 @@
 package dev.belay.entity;
 
 import dev.belay.decision.Decision;
+import dev.belay.model.Since;
 import java.util.function.Function;
 
 /** The reply of an entity (an event-sourced actor) to a request. */
@@ -12,13 +13,25 @@ public sealed interface Reply<S> {
      */
     record Done<S>(S state) implements Reply<S> {}
 
-    record Refused<S>(Decision.Reason reason, String message) implements Reply<S> {}
+    /**
+     * Nothing was changed.
+     *
+     * @param isPremature whether the entity has yet to learn of what permits the request, so that
+     *     the sender must repeat it
+     */
+    record Refused<S>(Decision.Reason reason, String message, @Since(5) boolean isPremature)
+            implements Reply<S> {
+        public Refused(Decision.Reason reason, String message) {
+            this(reason, message, false);
+        }
+    }
 
     /** Transforms the state of a successful reply. A refusal is returned unchanged. */
     default <T> Reply<T> map(Function<S, T> transform) {
         return switch (this) {
             case Done<S>(var state) -> new Done<>(transform.apply(state));
-            case Refused<S>(var reason, var message) -> new Refused<>(reason, message);
+            case Refused<S>(var reason, var message, var isPremature) ->
+                    new Refused<>(reason, message, isPremature);
         };
     }
 

@@ -13,7 +13,7 @@ public interface BackupStore {
      * deleted and recreated.
      */
     CompletionStage<List<ListedBackup>> list(
-            VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories);
+            VmName vm, List<String> vmIds, List<String> targetDirectories);
 
     /**
      * Verifies a backup and the backups on which it depends. The returned channel reports progress,

@@ -8,6 +8,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -79,11 +80,8 @@ public interface Replicas {
 
     List<ReplicaStatus> runningReplicas();
 
-    /**
-     * Returns a user-facing description of a running guest's problem, such as a reboot loop. This
-     * method may read a file.
-     */
-    Optional<String> guestProblem(ReplicaId replica);
+    /** Returns a running guest's problem, such as a reboot loop. This method may read a file. */
+    Optional<GuestProblem> guestProblem(ReplicaId replica);
 
     /**
      * Inserts ISOs into a guest's CD drives, unless they are already inserted. The guest must have

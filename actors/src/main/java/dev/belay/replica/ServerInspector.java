@@ -4,6 +4,7 @@ import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -43,7 +44,7 @@ public interface ServerInspector {
      * Returns the same problems as {@link #eligibilityOf}, but is cheap enough to poll. Results
      * that require an external program are cached for a few minutes.
      */
-    CompletionStage<List<String>> recheckEligibility(VmSpec spec);
+    CompletionStage<StartReport> recheckEligibility(VmSpec spec);
 
     CompletionStage<SharedDiskReport> inspectSharedDisks(SharedDiskProbe probe);
 

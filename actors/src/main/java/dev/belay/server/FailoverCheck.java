@@ -2,6 +2,7 @@ package dev.belay.server;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.belay.decision.StartReport;
 import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -36,7 +37,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     /** Sent about once per second while this server is allowed to run VMs. */
     record Tick() implements Message {}
 
-    private record CheckCompleted(Candidate candidate, List<String> problems) implements Message {}
+    private record CheckCompleted(Candidate candidate, StartReport problems) implements Message {}
 
     /** Results must stay fresh, because the server may have to take over at any moment. */
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
@@ -47,11 +48,12 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     /** A VM's problem summary is truncated because the cluster log stores it. */
     private static final int MAX_SUMMARY_LENGTH = 600;
 
-    private record CheckResult(Candidate candidate, String problemSummary, long checkedAtNanos) {}
+    private record CheckResult(
+            Candidate candidate, StartReport problemSummary, long checkedAtNanos) {}
 
     private final Supplier<List<Candidate>> candidateSupplier;
-    private final Function<VmSpec, CompletionStage<List<String>>> check;
-    private final Consumer<Map<VmName, String>> listener;
+    private final Function<VmSpec, CompletionStage<StartReport>> check;
+    private final Consumer<Map<VmName, StartReport>> listener;
     private final Duration recheckInterval;
     private final Duration checkTimeout;
     private final Map<VmName, CheckResult> results = new HashMap<>();
@@ -60,7 +62,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private final Deque<Candidate> dueCandidates = new ArrayDeque<>();
 
     /** Includes checks that have timed out but are still blocked. */
-    private final Map<VmName, CompletableFuture<List<String>>> pendingChecks = new HashMap<>();
+    private final Map<VmName, CompletableFuture<StartReport>> pendingChecks = new HashMap<>();
 
     private List<Candidate> lastCandidates = List.of();
 
@@ -69,7 +71,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private boolean checkInProgress;
     private long lastReportedAtNanos = System.nanoTime();
 
-    private Optional<Map<VmName, String>> lastReport = Optional.empty();
+    private Optional<Map<VmName, StartReport>> lastReport = Optional.empty();
 
     /**
      * Creates the actor's behavior.
@@ -79,15 +81,15 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
      */
     static Behavior<Message> create(
             Supplier<List<Candidate>> candidateSupplier,
-            Function<VmSpec, CompletionStage<List<String>>> check,
-            Consumer<Map<VmName, String>> listener) {
+            Function<VmSpec, CompletionStage<StartReport>> check,
+            Consumer<Map<VmName, StartReport>> listener) {
         return create(candidateSupplier, check, listener, RECHECK_INTERVAL, CHECK_TIMEOUT);
     }
 
     static Behavior<Message> create(
             Supplier<List<Candidate>> candidateSupplier,
-            Function<VmSpec, CompletionStage<List<String>>> check,
-            Consumer<Map<VmName, String>> listener,
+            Function<VmSpec, CompletionStage<StartReport>> check,
+            Consumer<Map<VmName, StartReport>> listener,
             Duration recheckInterval,
             Duration checkTimeout) {
         return Behaviors.setup(context ->
@@ -103,8 +105,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private FailoverCheck(
             ActorContext<Message> context,
             Supplier<List<Candidate>> candidateSupplier,
-            Function<VmSpec, CompletionStage<List<String>>> check,
-            Consumer<Map<VmName, String>> listener,
+            Function<VmSpec, CompletionStage<StartReport>> check,
+            Consumer<Map<VmName, StartReport>> listener,
             Duration recheckInterval,
             Duration checkTimeout) {
         super(context);
@@ -194,7 +196,9 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private void startCheck(Candidate candidate) {
         var name = candidate.spec().name();
         if (!candidate.diskConflicts().isEmpty()) {
-            getContext().getSelf().tell(new CheckCompleted(candidate, candidate.diskConflicts()));
+            getContext()
+                    .getSelf()
+                    .tell(new CheckCompleted(candidate, StartReport.of(candidate.diskConflicts())));
             return;
         }
         var previous = pendingChecks.get(name);
@@ -215,8 +219,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
                                         problems == null ? timeoutProblems() : problems));
     }
 
-    private List<String> timeoutProblems() {
-        return List.of(
+    private StartReport timeoutProblems() {
+        return StartReport.blockedBy(
                 "The check of the VM's prerequisites timed out after %d s."
                         .formatted(checkTimeout.toSeconds()));
     }
@@ -226,9 +230,9 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
      * from libvirt is listed even if it has no problems.
      */
     private void reportIfNeeded() {
-        var problemsByVm = new HashMap<VmName, String>();
+        var problemsByVm = new HashMap<VmName, StartReport>();
         results.forEach((name, result) -> {
-            if (!result.problemSummary().isEmpty()
+            if (result.problemSummary().blocked()
                     || result.candidate().spec().adopted().isPresent()) {
                 problemsByVm.put(name, result.problemSummary());
             }
@@ -247,10 +251,11 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         }
     }
 
-    private static String summarize(List<String> problems) {
-        var summary = String.join(" ", problems);
+    private static StartReport summarize(StartReport report) {
+        var summary = report.detail();
         return summary.length() <= MAX_SUMMARY_LENGTH
-                ? summary
-                : summary.substring(0, MAX_SUMMARY_LENGTH - 1) + "…";
+                ? report
+                : new StartReport(
+                        report.blocked(), summary.substring(0, MAX_SUMMARY_LENGTH - 1) + "…");
     }
 }

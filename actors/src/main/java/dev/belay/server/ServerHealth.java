@@ -1,6 +1,7 @@
 package dev.belay.server;
 
 import dev.belay.decision.Component;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.Incarnation;
@@ -46,7 +47,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
 
     record SensorReported(String sensor, List<Component> components) implements Message {}
 
-    record PrerequisitesChecked(Map<VmName, String> problemsByVm) implements Message {}
+    record PrerequisitesChecked(Map<VmName, StartReport> problemsByVm) implements Message {}
 
     /**
      * The collaborators and settings of the actor.
@@ -61,7 +62,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
             List<Sensor> sensors,
             Duration maxRecoveryTime,
             Supplier<List<Candidate>> failoverCandidates,
-            Function<VmSpec, CompletionStage<List<String>>> findProblems,
+            Function<VmSpec, CompletionStage<StartReport>> findProblems,
             Consumer<ServerInput> sendToEntity) {}
 
     private final Dependencies dependencies;

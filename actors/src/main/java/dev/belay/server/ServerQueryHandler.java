@@ -10,6 +10,7 @@ import dev.belay.model.ListedBackup;
 import dev.belay.model.OffsiteCopy;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
@@ -215,13 +216,15 @@ public final class ServerQueryHandler {
     /**
      * Lists a VM's newest backups in the target directories.
      *
-     * @param vmIds separated by spaces; a VM has several IDs if it was deleted and recreated
+     * @param vmIdsText only the released form of {@code vmIds}, or empty
+     * @param vmIds a VM has several IDs if it was deleted and recreated
      */
     public record ListBackups(
             VmName vm,
-            @WireName("vmId") String vmIds,
+            @WireName("vmId") String vmIdsText,
             List<String> targets,
-            ActorRef<BackupsListed> replyTo)
+            ActorRef<BackupsListed> replyTo,
+            @Since(5) List<String> vmIds)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {

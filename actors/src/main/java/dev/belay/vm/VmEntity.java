@@ -43,7 +43,8 @@ public final class VmEntity
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "vm");
 
     public static final Reply<VmState> SHUTDOWN_STEP_NOT_DUE =
-            Reply.conflict("The cluster shutdown is in another phase");
+            new Reply.Refused<>(
+                    Decision.Reason.CONFLICT, "The cluster shutdown is in another phase", true);
 
     /** How often unacknowledged actions are resent and the cluster view is rechecked. */
     private static final Duration TICK_INTERVAL = Duration.ofSeconds(1);

@@ -51,7 +51,8 @@ public final class Samples {
     public static final VmSpec SPEC = spec(WEB);
     public static final ReplicaId ALPHA_REPLICA = replicaId(EPOCH_7, ALPHA, INCARNATION_2);
     public static final ReplicaId BETA_REPLICA = replicaId(EPOCH_8, BETA, INCARNATION_1);
-    public static final PairAddress PAIR_ADDRESS = new PairAddress("10.0.0.2", 1, 2, List.of());
+    public static final PairAddress PAIR_ADDRESS =
+            new PairAddress("10.0.0.2", 1, 2, new PairAddress.RelayPorts(List.of(), 3));
 
     /** A VM at level RESTART with one mirrored disk. */
     public static final VmSpec MIRROR_SPEC = spec(WEB, DiskKind.MIRRORED);
@@ -66,9 +67,19 @@ public final class Samples {
             new FencingProof(FencingProof.Kind.LEASE, "waited", NOW);
 
     public static final QemuInfo QEMU =
-            new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
+            new QemuInfo(
+                    "11.1.3",
+                    "pc-i440fx-11.1",
+                    "kvm",
+                    CpuIdentity.ofModel("default"),
+                    Optional.empty());
     public static final QemuInfo OLDER_QEMU =
-            new QemuInfo("9.2.0", "pc-i440fx-9.2", "kvm", "default", Optional.empty());
+            new QemuInfo(
+                    "9.2.0",
+                    "pc-i440fx-9.2",
+                    "kvm",
+                    CpuIdentity.ofModel("default"),
+                    Optional.empty());
 
     public static final Component NO_CARRIER =
             new Component(

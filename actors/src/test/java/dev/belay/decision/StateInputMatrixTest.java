@@ -261,7 +261,9 @@ class StateInputMatrixTest {
             inputs.add(new VmInput.PriorityWaitElapsed(epoch));
             inputs.add(new VmInput.SyncTimedOut(epoch));
             for (var server : List.of(ALPHA, BETA)) {
-                inputs.add(new VmInput.ReservationRefused(server, epoch, "full"));
+                inputs.add(
+                        new VmInput.ReservationRefused(
+                                server, epoch, RefusalReason.maintenance(server)));
                 for (var incarnation : List.of(INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
                     inputs.add(new VmInput.Reserved(server, incarnation, epoch));
                 }
@@ -495,7 +497,7 @@ class StateInputMatrixTest {
                     new ServerInput.ComponentsReported(incarnation, List.of(Samples.NO_CARRIER)));
             inputs.add(
                     new ServerInput.MissingPrerequisitesReported(
-                            incarnation, Map.of(WEB, "no bridge")));
+                            incarnation, Map.of(WEB, StartReport.blockedBy("no bridge"))));
             inputs.add(new ServerInput.QueryIncarnationStatus(WEB, incarnation));
         }
         for (var epoch : List.of(EPOCH_6, EPOCH_7, EPOCH_8)) {

@@ -34,6 +34,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -428,7 +429,9 @@ class WalkTest {
             case 3 -> new VmInput.Stop(random.nextBoolean());
             case 4 -> new VmInput.Delete(random.nextInt(4) == 0);
             case 5 -> new VmInput.Reserved(server, incarnation, epoch);
-            case 6 -> new VmInput.ReservationRefused(server, epoch, "full");
+            case 6 ->
+                    new VmInput.ReservationRefused(
+                            server, epoch, RefusalReason.lackOfMemory(1, 2, 3));
             case 7 ->
                     new VmInput.ReplicaStarted(replicaId, "", List.of(new VmInput.Timing("t", 1)));
             case 8 ->
@@ -454,7 +457,8 @@ class WalkTest {
                             ? new VmInput.LockstepGuestPoweredOff(replicaId)
                             : new VmInput.GuestHealthReported(
                                     replicaId,
-                                    Optional.of("disk full").filter(_ -> random.nextBoolean()));
+                                    Optional.of(GuestProblem.of("disk full"))
+                                            .filter(_ -> random.nextBoolean()));
             default -> random.nextInt(3) == 0 ? nextHealthyInput(state) : awaitedInput(state);
         };
     }
@@ -649,7 +653,9 @@ class WalkTest {
             case 10 ->
                     new ServerInput.MissingPrerequisitesReported(
                             incarnation,
-                            random.nextBoolean() ? Map.of() : Map.of(Samples.WEB, "no bridge"));
+                            random.nextBoolean()
+                                    ? Map.of()
+                                    : Map.of(Samples.WEB, StartReport.blockedBy("no bridge")));
             case 8, 9 ->
                     new ServerInput.ComponentsReported(
                             incarnation,

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.decision.Samples;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -35,7 +36,7 @@ class FailoverCheckTest {
     private static final VmName DB = new VmName("db");
     private static final Candidate WEB_CANDIDATE = candidate(Samples.WEB);
 
-    private final BlockingQueue<Map<VmName, String>> reports = new LinkedBlockingQueue<>();
+    private final BlockingQueue<Map<VmName, StartReport>> reports = new LinkedBlockingQueue<>();
     private final AtomicInteger checkCount = new AtomicInteger();
     private volatile List<Candidate> candidates = List.of(WEB_CANDIDATE);
 
@@ -48,13 +49,15 @@ class FailoverCheckTest {
         return new Candidate(Samples.spec(name), List.of(diskConflicts));
     }
 
-    private CompletionStage<List<String>> fakeCheck(VmSpec vm) {
+    private CompletionStage<StartReport> fakeCheck(VmSpec vm) {
         checkCount.incrementAndGet();
         return CompletableFuture.completedFuture(
-                vm.name().equals(DB) ? List.of("No bridge.", "No kernel.") : List.of());
+                vm.name().equals(DB)
+                        ? StartReport.of(List.of("No bridge.", "No kernel."))
+                        : StartReport.PASSED);
     }
 
-    private Map<VmName, String> nextReport() throws InterruptedException {
+    private Map<VmName, StartReport> nextReport() throws InterruptedException {
         var report = reports.poll(60, TimeUnit.SECONDS);
         assertThat(report).isNotNull();
         return report;
@@ -69,7 +72,8 @@ class FailoverCheckTest {
 
         candidates = List.of(WEB_CANDIDATE, candidate(DB));
         actor.tell(new FailoverCheck.Tick());
-        assertThat(nextReport()).isEqualTo(Map.of(DB, "No bridge. No kernel."));
+        assertThat(nextReport())
+                .isEqualTo(Map.of(DB, StartReport.blockedBy("No bridge. No kernel.")));
 
         actor.tell(new FailoverCheck.Tick());
         candidates = List.of(WEB_CANDIDATE);
@@ -141,7 +145,8 @@ class FailoverCheckTest {
         KIT.spawn(FailoverCheck.create(() -> candidates, this::fakeCheck, reports::add))
                 .tell(new FailoverCheck.Tick());
 
-        assertThat(nextReport()).isEqualTo(Map.of(DB, "VM 'web' uses the same disk."));
+        assertThat(nextReport())
+                .isEqualTo(Map.of(DB, StartReport.blockedBy("VM 'web' uses the same disk.")));
         assertThat(checkCount).hasValue(0);
     }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.Samples;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.model.VmName;
 import java.time.Duration;
@@ -20,8 +21,8 @@ import org.junit.jupiter.api.Test;
 /** Tests how a server reports the health of its hardware components to the cluster. */
 class ServerHealthTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final Map<VmName, String> MISSING_PREREQUISITES =
-            Map.of(Samples.WEB, "there is no such bridge");
+    private static final Map<VmName, StartReport> MISSING_PREREQUISITES =
+            Map.of(Samples.WEB, StartReport.blockedBy("there is no such bridge"));
 
     private final List<ServerInput> reports = new CopyOnWriteArrayList<>();
     private final ActorRef<ServerHealth.Message> healthActor =
@@ -31,7 +32,7 @@ class ServerHealthTest {
                                     List.of(),
                                     Duration.ofHours(1),
                                     List::of,
-                                    _ -> CompletableFuture.completedFuture(List.of()),
+                                    _ -> CompletableFuture.completedFuture(StartReport.PASSED),
                                     reports::add)));
 
     @AfterAll

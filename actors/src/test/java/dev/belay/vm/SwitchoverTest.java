@@ -3,6 +3,7 @@ package dev.belay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.Decision;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.VmAction;
@@ -52,7 +53,7 @@ class SwitchoverTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BETA = new ServerName("beta");
     private static final QemuInfo QEMU =
-            new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
+            new QemuInfo("11.1.3", "pc", "kvm", CpuIdentity.ofModel("default"), Optional.empty());
 
     private final VmName name = new VmName("pair-" + ENTITY_COUNTER.incrementAndGet());
     private final ReplicaId primary = new ReplicaId(name, new Epoch(1), ALPHA, INCARNATION);

@@ -11,7 +11,6 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
-import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.HypervisorException;
 import dev.belay.server.ServerQueryHandler;
@@ -107,7 +106,7 @@ public record LibvirtJobContext(
         }
         var reasons = String.join(" ", problemsByServer.values());
         if (problemsByServer.containsKey(localServer())
-                || reasons.contains(DomainCheck.RUNNING_OUTSIDE_BELAY)) {
+                || reports.values().stream().anyMatch(EligibilityReport::isRunningOutsideBelay)) {
             throw refusal(reasons);
         }
         if (!problemsByServer.isEmpty() && problemsByServer.size() == allServers.size() - 1) {

@@ -61,8 +61,8 @@ public final class LocalBackupStore implements BackupStore {
 
     @Override
     public CompletionStage<List<ListedBackup>> list(
-            VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories) {
-        var vmIds = List.of(spaceSeparatedVmIds.split(" ", -1));
+            VmName vm, List<String> vmIds, List<String> targetDirectories) {
+
         return runInBackground(() -> {
             var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
             for (var target : targetDirectories) {

@@ -3,11 +3,22 @@ package dev.belay.http;
 /** Aborts the handling of an API request, so that the client receives the given {@link Problem}. */
 public final class ProblemException extends RuntimeException {
     private final transient Problem problem;
+    private final boolean isTimeout;
 
     public ProblemException(Problem problem) {
+        this(problem, problem.code() == Problem.Code.NOT_RESPONDING);
+    }
+
+    /**
+     * Creates the exception.
+     *
+     * @param isTimeout whether the problem may only be that a node did not respond in time
+     */
+    public ProblemException(Problem problem, boolean isTimeout) {
         // Omit the stack trace, because this exception is an expected error response, not a bug.
         super(problem.detail(), null, false, false);
         this.problem = problem;
+        this.isTimeout = isTimeout;
     }
 
     public ProblemException(Problem.Code code, String detail, String hint) {
@@ -24,5 +35,9 @@ public final class ProblemException extends RuntimeException {
 
     public Problem problem() {
         return problem;
+    }
+
+    public boolean isTimeout() {
+        return isTimeout;
     }
 }

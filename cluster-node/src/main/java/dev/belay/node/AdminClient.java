@@ -87,7 +87,7 @@ record AdminClient(
                             case Reply.Done<ServerState>(var state) ->
                                     new Reply.Done<>(
                                             statusReader.nodeInfo(node, Optional.of(state)));
-                            case Reply.Refused<ServerState>(var reason, var message) ->
+                            case Reply.Refused<ServerState>(var reason, var message, _) ->
                                     new Reply.Refused<>(reason, message);
                         });
     }

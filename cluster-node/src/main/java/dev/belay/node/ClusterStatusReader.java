@@ -10,6 +10,7 @@ import dev.belay.cluster.liveness.ApiExposureTracker;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.PeerClockMonitor;
 import dev.belay.cluster.liveness.RunningReplicaCheck;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.Singleton;
@@ -69,13 +70,8 @@ record ClusterStatusReader(
     }
 
     @Override
-    public int clusterVersion() {
-        return versions.clusterVersion();
-    }
-
-    @Override
-    public Optional<String> errorIfVersionBelow(int requiredVersion) {
-        return versions.featureUnavailableReason(requiredVersion);
+    public boolean supports(ClusterFeature feature) {
+        return feature.isAvailableAt(versions.clusterVersion());
     }
 
     @Override

@@ -138,7 +138,7 @@ final class QemuProber {
                 result.version(),
                 result.machineType(),
                 result.cpu().accelerator(),
-                result.cpu().identity().text(),
+                result.cpu().identity(),
                 lockstepProblem);
     }
 

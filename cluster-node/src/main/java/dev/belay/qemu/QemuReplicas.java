@@ -8,6 +8,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.mirror.DiskResize;
@@ -152,7 +153,7 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
-    public Optional<String> guestProblem(ReplicaId replicaId) {
+    public Optional<GuestProblem> guestProblem(ReplicaId replicaId) {
         return context.replicas().find(replicaId).flatMap(Replica::problem);
     }
 

@@ -4,10 +4,10 @@ import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.job.ProgressChannel;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
@@ -17,6 +17,7 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyInspection;
 import dev.belay.qemu.disk.DiskCopyInventory;
+import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.libvirt.DomainClaim;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.lockstep.LockstepRepairs;
@@ -192,18 +193,22 @@ final class QemuServerInspector implements ServerInspector {
             log.warn(
                     "Could not check whether a previous cluster left disks for {}", spec.name(), e);
         }
-        return new EligibilityReport(result.problems(), warnings, result.formats());
+        return new EligibilityReport(
+                result.problems(),
+                warnings,
+                result.formats(),
+                result.problems().contains(DomainCheck.RUNNING_OUTSIDE_BELAY));
     }
 
     @Override
-    public CompletionStage<List<String>> recheckEligibility(VmSpec requestedSpec) {
+    public CompletionStage<StartReport> recheckEligibility(VmSpec requestedSpec) {
         var spec = context.images().paths().resolve(requestedSpec);
         return VmWorkQueue.runInBackground(
                 "check " + spec.name() + " again",
                 () -> {
                     var installationProblems = currentInstallationProblems();
                     if (!installationProblems.isEmpty()) {
-                        return installationProblems;
+                        return StartReport.of(installationProblems);
                     }
                     // A UEFI VM needs an additional lockstep self-test. Trigger that test now, so
                     // that its result is ready when the VM needs a secondary.
@@ -212,8 +217,8 @@ final class QemuServerInspector implements ServerInspector {
                             specCheckCache.problems(
                                     context.diskCopies().withoutUnneededImages(spec));
                     return problems.isEmpty()
-                            ? spec.adopted().flatMap(this::trialStartProblem).stream().toList()
-                            : problems;
+                            ? spec.adopted().map(this::trialStartReport).orElse(StartReport.PASSED)
+                            : StartReport.of(problems);
                 });
     }
 
@@ -224,18 +229,22 @@ final class QemuServerInspector implements ServerInspector {
      * <p>Waits briefly for a pending trial, because the next chance to report its result is much
      * later.
      */
-    private Optional<String> trialStartProblem(AdoptedDomain domain) {
+    private StartReport trialStartReport(AdoptedDomain domain) {
         Await.until(
                 TRIAL_START_TIMEOUT,
                 TRIAL_POLL_MILLIS,
                 () -> TrialStart.lastResult(domain).isPresent());
-        return Optional.of(TrialStart.lastResult(domain).orElse(StartReadiness.TRIAL_START_PENDING))
-                .filter(problem -> !problem.isEmpty())
-                .or(() ->
-                        DomainClaim.read(domain.uuid())
-                                .flatMap(claim ->
-                                        claim.externalEditWarning(context.settings().serverName()))
-                                .map(StartReadiness.NOTICE_PREFIX::concat));
+        var problem = TrialStart.lastResult(domain);
+        if (problem.isEmpty()) {
+            return StartReport.TRIAL_START_PENDING;
+        }
+        return problem.get().isEmpty()
+                ? DomainClaim.read(domain.uuid())
+                        .flatMap(
+                                claim -> claim.externalEditWarning(context.settings().serverName()))
+                        .map(StartReport::passedWithNotice)
+                        .orElse(StartReport.PASSED)
+                : StartReport.blockedBy(problem.get());
     }
 
     /**

@@ -2642,12 +2642,13 @@ components:
     BackupTry:
       type: object
       nullable: true
-      required: [began, ended, folder, remark]
+      required: [began, ended, folder, remark, pruningFailed]
       properties:
         began: {type: string, format: date-time}
         ended: {type: string, format: date-time}
         folder: {type: string, nullable: true, description: 'The backup directory, or null if the backup failed'}
         remark: {type: string, description: 'Human-readable details: the error, or the server that made the backup and any warnings'}
+        pruningFailed: {type: boolean, description: 'Whether older off-site copies could not be removed after a successful copy'}
     Backup:
       type: object
       required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches]

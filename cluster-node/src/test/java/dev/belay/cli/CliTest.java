@@ -13,6 +13,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.replica.DiskFile;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -392,7 +393,9 @@ class CliTest {
         var web = new VmName("web");
         var replicaId = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
         node.cluster.deliver(
-                web, new VmInput.GuestHealthReported(replicaId, Optional.of("kernel panic")));
+                web,
+                new VmInput.GuestHealthReported(
+                        replicaId, Optional.of(GuestProblem.of("kernel panic"))));
 
         assertThat(belay("vm list")).isZero();
         assertThat(out()).contains("web: kernel panic");

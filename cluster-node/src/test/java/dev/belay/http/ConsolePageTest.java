@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.GuestProblem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -108,7 +109,7 @@ class ConsolePageTest {
         node.cluster.deliver(
                 new VmName("web"),
                 new VmInput.GuestHealthReported(
-                        replicaId, Optional.of("<img src=x> is on its console")));
+                        replicaId, Optional.of(GuestProblem.of("<img src=x> is on its console"))));
 
         awaitPage("", "&lt;img src=x&gt; is on its console");
     }

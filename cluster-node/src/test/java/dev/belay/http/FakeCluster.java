@@ -11,8 +11,10 @@ import dev.belay.cluster.Singletons;
 import dev.belay.cluster.lease.DurationHistogram;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.version.BuildVersion;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.Component;
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
@@ -164,11 +166,20 @@ public final class FakeCluster
     public static final ServerName ALPHA = new ServerName("alpha");
     public static final ServerName BETA = new ServerName("beta");
     static final QemuInfo QEMU =
-            new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
+            new QemuInfo(
+                    "11.1.3",
+                    "pc-i440fx-11.1",
+                    "kvm",
+                    CpuIdentity.ofModel("default"),
+                    Optional.empty());
     public static final Instant START_TIME = Instant.parse("2026-11-01T12:00:00Z");
 
     private final Map<String, VmState> vms = new TreeMap<>();
     public volatile boolean storesAuditRecords;
+
+    /** How many of the next eligibility checks get no response. */
+    public final AtomicInteger eligibilityTimeouts = new AtomicInteger();
+
     public final FakeFeed feed = new FakeFeed();
     public final List<VmInput.Request> vmRequests = new CopyOnWriteArrayList<>();
 
@@ -196,11 +207,6 @@ public final class FakeCluster
     public final AtomicInteger repliesToDrop = new AtomicInteger();
 
     public volatile int clusterVersion = ClusterVersion.FIRST;
-
-    /**
-     * Simulates a rolling upgrade, during which features of a later cluster version are refused.
-     */
-    public volatile boolean isUpgrading;
 
     public volatile boolean betaRunsOldRelease;
     volatile boolean shouldFailLookups;
@@ -406,7 +412,13 @@ public final class FakeCluster
 
     /** Prevents live migration from alpha to beta. */
     public void downgradeBetaQemu() {
-        betaQemu = new QemuInfo("11.1.2", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
+        betaQemu =
+                new QemuInfo(
+                        "11.1.2",
+                        "pc-i440fx-11.1",
+                        "kvm",
+                        CpuIdentity.ofModel("default"),
+                        Optional.empty());
     }
 
     public void clearAlphaReservations() {
@@ -471,7 +483,12 @@ public final class FakeCluster
                     deliver(
                             vm,
                             new VmInput.SecondaryReady(
-                                    secondary, new PairAddress("192.0.2.1", 1, 2, List.of())));
+                                    secondary,
+                                    new PairAddress(
+                                            "192.0.2.1",
+                                            1,
+                                            2,
+                                            new PairAddress.RelayPorts(List.of(), 3))));
             case VmAction.StartSync(var primary, var secondary, _) ->
                     deliver(vm, new VmInput.SyncCompleted(primary, secondary, List.of()));
             case VmAction.AwaitSync(var secondary, var primary) ->
@@ -912,14 +929,8 @@ public final class FakeCluster
     }
 
     @Override
-    public int clusterVersion() {
-        return clusterVersion;
-    }
-
-    @Override
-    public Optional<String> errorIfVersionBelow(int requiredVersion) {
-        return Optional.of("beta has an older release")
-                .filter(_ -> isUpgrading && requiredVersion > clusterVersion);
+    public boolean supports(ClusterFeature feature) {
+        return feature.isAvailableAt(clusterVersion);
     }
 
     public ApiContext context(ApiLimits limits, Endpoint endpoint) {
@@ -996,7 +1007,10 @@ public final class FakeCluster
         Object reply =
                 switch (query.apply(null)) {
                     case ServerQueryHandler.CheckEligibility(var spec, _)
-                            when timeout.compareTo(eligibilityCheckTime) >= 0 ->
+                            when timeout.compareTo(eligibilityCheckTime) >= 0
+                                    && eligibilityTimeouts.getAndUpdate(
+                                                    count -> Math.max(0, count - 1))
+                                            == 0 ->
                             new EligibilityReport(
                                     eligibilityProblems.get(server),
                                     eligibilityWarnings,

@@ -100,7 +100,7 @@ class PairSyncManagerTest {
         new PairState(
                         PairState.Stage.SYNCING,
                         replicaId(secondaryEpoch, "beta"),
-                        new PairAddress("10.0.0.2", 1, 2, List.of()))
+                        new PairAddress("10.0.0.2", 1, 2, new PairAddress.RelayPorts(List.of(), 3)))
                 .write(replica.files());
         return pairs.reattach(replica).orElseThrow();
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.cluster.version.PeerQemuBuilds;
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -58,7 +59,20 @@ class QemuProberTest {
                                 "11.1.3",
                                 "pc-i440fx-11.1",
                                 "tcg",
-                                "default; vendor GenuineIntel; missing hle rtm; TSC 2400000 kHz; flags hv-vpindex hv-runtime hv-tlbflush hv-ipi hv-synic hv-stimer",
+                                new CpuIdentity(
+                                                "default",
+                                                "GenuineIntel",
+                                                List.of("hle", "rtm"),
+                                                2400000)
+                                        .withCapabilities(
+                                                List.of(
+                                                        "hv-vpindex",
+                                                        "hv-runtime",
+                                                        "hv-tlbflush",
+                                                        "hv-ipi",
+                                                        "hv-synic",
+                                                        "hv-stimer"),
+                                                false),
                                 Optional.empty()));
 
         installFakeQemu("exit 1");

@@ -10,6 +10,7 @@ import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.qmp.QmpClient;
@@ -150,6 +151,7 @@ class RealGuestTest {
                                             lab.hypervisor()
                                                     .replicas()
                                                     .guestProblem(replicaId)
+                                                    .map(GuestProblem::description)
                                                     .orElse(""))
                                     .contains("'data'", directory + " is full"));
             assertThat(writes).isNotDone();

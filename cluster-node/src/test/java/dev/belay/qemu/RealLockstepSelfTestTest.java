@@ -67,7 +67,7 @@ class RealLockstepSelfTestTest {
                 QemuBuild.of(settings.qemuBinary()).orElseThrow(),
                 installation.version(),
                 installation.machineType(Firmware.BIOS),
-                new GuestCpu("tcg", CpuIdentity.parse("default")));
+                new GuestCpu("tcg", CpuIdentity.UNKNOWN));
     }
 
     /**

@@ -2,10 +2,12 @@ package dev.belay.bench.scale;
 
 import dev.belay.backup.LocalBackupStore;
 import dev.belay.cluster.version.QemuBuilds;
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -16,6 +18,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.BackupStore;
@@ -79,7 +82,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
                         "simulated",
                         "simulated",
                         "simulated",
-                        "simulated",
+                        CpuIdentity.ofModel("simulated"),
                         Optional.of("the hypervisor is simulated")));
     }
 
@@ -90,8 +93,8 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<List<String>> recheckEligibility(VmSpec spec) {
-        return CompletableFuture.completedFuture(List.of());
+    public CompletionStage<StartReport> recheckEligibility(VmSpec spec) {
+        return CompletableFuture.completedFuture(StartReport.PASSED);
     }
 
     @Override
@@ -245,7 +248,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public Optional<String> guestProblem(ReplicaId replicaId) {
+    public Optional<GuestProblem> guestProblem(ReplicaId replicaId) {
         return Optional.empty();
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.DateTimeException;
@@ -67,12 +68,19 @@ public record BackupPlan(
      * @param directory the location of the complete backup, or empty if the attempt failed
      * @param detail after a failure, the reason; after a success, the server's name and any
      *     limitations of the backup
+     * @param pruningFailed whether older off-site copies remained after a successful copy
      */
     public record BackupAttempt(
             @WireName("began") Instant startedAt,
             @WireName("ended") Instant endedAt,
             @WireName("folder") Optional<String> directory,
-            @WireName("remark") String detail) {}
+            @WireName("remark") String detail,
+            @Since(5) boolean pruningFailed) {
+        public BackupAttempt(
+                Instant startedAt, Instant endedAt, Optional<String> directory, String detail) {
+            this(startedAt, endedAt, directory, detail, false);
+        }
+    }
 
     public static BackupPlan of(VmName vm, DailySchedule schedule, Instant createdAt) {
         return new BackupPlan(vm, schedule, createdAt, Optional.empty(), Optional.empty(), 0);

@@ -2,6 +2,7 @@ package dev.belay.decision.cluster;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.server.ServerState;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
@@ -250,7 +251,7 @@ public record ClusterView(
      * @param maintenance present while the server must be kept free of VMs
      * @param qemu empty until the server has reported it
      * @param components the last reported health of its hardware
-     * @param missingPrerequisites the server's report, per VM, of what it lacks to start that VM
+     * @param startReports the server's report, per VM, on whether it could start that VM
      */
     @RecordBuilder
     public record ServerView(
@@ -266,11 +267,11 @@ public record ClusterView(
             Optional<ServerState.Maintenance> maintenance,
             Optional<QemuInfo> qemu,
             List<Component> components,
-            Map<VmName, String> missingPrerequisites)
+            Map<VmName, StartReport> startReports)
             implements ClusterViewServerViewBuilder.With {
         public ServerView {
             components = List.copyOf(components);
-            missingPrerequisites = Map.copyOf(missingPrerequisites);
+            startReports = Map.copyOf(startReports);
         }
 
         public ServerView(

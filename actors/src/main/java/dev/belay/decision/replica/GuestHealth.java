@@ -1,5 +1,6 @@
 package dev.belay.decision.replica;
 
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.HealthCheck;
 import java.time.Duration;
 import java.util.Optional;
@@ -10,7 +11,7 @@ import java.util.Optional;
  * @param failingFor how long probes have failed without an excuse
  * @param problem the verdict, for users and for the VM's coordinator
  */
-public record GuestHealth(Phase phase, Duration failingFor, Optional<String> problem) {
+public record GuestHealth(Phase phase, Duration failingFor, Optional<GuestProblem> problem) {
     /**
      * The state after a migration, a takeover, a restart of the node process or a change of the
      * check.
@@ -72,23 +73,22 @@ public record GuestHealth(Phase phase, Duration failingFor, Optional<String> pro
         return new GuestHealth(
                 phase,
                 total,
-                problem.map(
-                        _ -> check.describeDoubt("it failed earlier, and has not passed since")));
+                problem.map(_ -> check.doubt("it failed earlier, and has not passed since")));
     }
 
-    private String describe(HealthCheck check, Failed failure) {
+    private GuestProblem describe(HealthCheck check, Failed failure) {
         var reason = failure.reason();
         if (!failure.isGuestAtFault()) {
-            return check.describeDoubt(reason);
+            return check.doubt(reason);
         }
         return switch (phase) {
-            case PROVEN -> check.describeHang(reason);
+            case PROVEN -> check.hang(reason);
             case BOOTING ->
-                    check.describeFailedBoot(
+                    check.failedBoot(
                             reason
                                     + ". Look at the screen, and correct the check with belay vm change if the guest is up");
             case UNPROVEN ->
-                    check.describeDoubt(
+                    check.doubt(
                             reason
                                     + ". If the guest is up, correct the check with belay vm change"
                                     + (check.restart()

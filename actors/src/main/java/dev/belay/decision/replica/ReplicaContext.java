@@ -1,5 +1,6 @@
 package dev.belay.decision.replica;
 
+import dev.belay.model.spec.GuestProblem;
 import java.util.Optional;
 
 /**
@@ -9,7 +10,7 @@ import java.util.Optional;
  *
  * @param hasValidLease whether the server is currently permitted to run VMs
  * @param isProcessRunning whether the hypervisor lists the replica as running
- * @param guestProblem a user-facing description of any problem with the guest
+ * @param guestProblem any problem with the guest
  */
 public record ReplicaContext(
-        boolean hasValidLease, boolean isProcessRunning, Optional<String> guestProblem) {}
+        boolean hasValidLease, boolean isProcessRunning, Optional<GuestProblem> guestProblem) {}

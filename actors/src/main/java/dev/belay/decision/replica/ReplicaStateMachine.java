@@ -18,6 +18,7 @@ import dev.belay.decision.replica.ReplicaState.Starting;
 import dev.belay.decision.replica.ReplicaState.Stopping;
 import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.GuestProblem;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -480,7 +481,8 @@ public final class ReplicaStateMachine {
                         commands.add(
                                 new NotifyEntity(
                                         new VmInput.GuestHealthReported(
-                                                phase.replicaId(), killReason))));
+                                                phase.replicaId(),
+                                                killReason.map(GuestProblem::of)))));
                 commands.add(new NotifyEntity(report));
                 yield new Transition<>(
                         state.withPhase(new Terminated(phase.replicaId(), report)), commands);

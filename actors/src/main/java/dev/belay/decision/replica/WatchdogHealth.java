@@ -1,5 +1,6 @@
 package dev.belay.decision.replica;
 
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.HealthCheck;
 import java.time.Duration;
 import java.util.Optional;
@@ -58,16 +59,17 @@ public record WatchdogHealth(Verdict verdict, Duration sinceExcuse, Duration age
                 : next;
     }
 
-    public Optional<String> problem(HealthCheck check) {
+    public Optional<GuestProblem> problem(HealthCheck check) {
         return switch (verdict) {
             case NONE -> Optional.empty();
-            case HANG -> Optional.of(check.describeHang("the guest stopped resetting its timer"));
+            case HANG -> Optional.of(check.hang("the guest stopped resetting its timer"));
             case EXCUSED ->
                     Optional.of(
-                            "the watchdog device expired around a pause, migration, backup or fault of the server, so the VM is not restarted. Check the guest; the device stays off until it reboots");
+                            GuestProblem.of(
+                                    "the watchdog device expired around a pause, migration, backup or fault of the server, so the VM is not restarted. Check the guest; the device stays off until it reboots"));
             case OUTDATED ->
                     Optional.of(
-                            check.describeDoubt(
+                            check.doubt(
                                     "the device expired earlier, and stays off until the guest reboots. Check the guest; it may have recovered, so the VM is not restarted"));
         };
     }

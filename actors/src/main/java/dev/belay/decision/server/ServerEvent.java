@@ -4,6 +4,7 @@ import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
@@ -12,6 +13,7 @@ import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.Instant;
@@ -55,10 +57,17 @@ public sealed interface ServerEvent extends JournalEvent {
     /** The reasons why the server cannot start certain VMs have changed. */
     @WireName("LacksChanged")
     record MissingPrerequisitesChanged(
-            Instant at, @WireName("lacks") Map<VmName, String> missingPrerequisites)
+            Instant at,
+            @WireName("lacks") Map<VmName, String> missingPrerequisites,
+            @Since(5) Map<VmName, StartReport> startReports)
             implements ServerEvent {
         public MissingPrerequisitesChanged {
             missingPrerequisites = Map.copyOf(missingPrerequisites);
+            startReports = Map.copyOf(startReports);
+        }
+
+        public MissingPrerequisitesChanged(Instant at, Map<VmName, StartReport> startReports) {
+            this(at, StartReport.toTexts(startReports), startReports);
         }
     }
 

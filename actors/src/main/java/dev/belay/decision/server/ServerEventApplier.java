@@ -80,11 +80,8 @@ public final class ServerEventApplier {
             case QemuReported(_, var qemu) -> updateLive(state, event, live -> live.withQemu(qemu));
             case ComponentsChanged(_, var components) ->
                     updateLive(state, event, live -> live.withComponents(components));
-            case ServerEvent.MissingPrerequisitesChanged(_, var missingPrerequisites) ->
-                    updateLive(
-                            state,
-                            event,
-                            live -> live.withMissingPrerequisites(missingPrerequisites));
+            case ServerEvent.MissingPrerequisitesChanged(_, _, var startReports) ->
+                    updateLive(state, event, live -> live.withStartReports(startReports));
             case MemoryReserved(_, var vm, var epoch, var memoryMiB) ->
                     updateLive(
                             state,

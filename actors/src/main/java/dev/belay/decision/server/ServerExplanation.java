@@ -21,11 +21,6 @@ public final class ServerExplanation {
      * Do not reword this text. It is stored in events, and earlier versions of Belay compare
      * against it.
      */
-    public static String maintenanceReason(ServerName server) {
-        return "server %s is in maintenance".formatted(server);
-    }
-
-    /** Returns a clause to follow a prefix such as "server alpha:". */
     public static String unhealthyReason(Component component) {
         return "%s: %s".formatted(describeHealth(component), component.reason());
     }

@@ -3,10 +3,12 @@ package dev.belay.decision.server;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.util.List;
@@ -154,10 +156,18 @@ public sealed interface ServerInput {
      * starting each VM.
      */
     record MissingPrerequisitesReported(
-            Incarnation incarnation, @WireName("lacks") Map<VmName, String> missingPrerequisites)
+            Incarnation incarnation,
+            @WireName("lacks") Map<VmName, String> missingPrerequisites,
+            @Since(5) Map<VmName, StartReport> startReports)
             implements ServerInput {
         public MissingPrerequisitesReported {
             missingPrerequisites = Map.copyOf(missingPrerequisites);
+            startReports = Map.copyOf(startReports);
+        }
+
+        public MissingPrerequisitesReported(
+                Incarnation incarnation, Map<VmName, StartReport> startReports) {
+            this(incarnation, StartReport.toTexts(startReports), startReports);
         }
     }
 

@@ -3,6 +3,7 @@ package dev.belay.decision.server;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerEvent.MemoryReleased;
 import dev.belay.decision.server.ServerEvent.MemoryReserved;
@@ -39,16 +40,14 @@ final class ServerReservations {
             return new Accepted<>(List.of(), List.of(confirmation));
         }
         if (existing == null && state.maintenance().isPresent()) {
-            return refuse(
-                    request, server.name(), ServerExplanation.maintenanceReason(server.name()));
+            return refuse(request, server.name(), RefusalReason.maintenance(server.name()));
         }
         int freeMiB = state.freeMiB() + (existing == null ? 0 : existing.memoryMiB());
         if (request.memoryMiB() > freeMiB) {
             return refuse(
                     request,
                     server.name(),
-                    "only %d MiB of %d MiB free, %d MiB needed"
-                            .formatted(freeMiB, server.memoryMiB(), request.memoryMiB()));
+                    RefusalReason.lackOfMemory(freeMiB, server.memoryMiB(), request.memoryMiB()));
         }
         return new Accepted<>(
                 List.of(new MemoryReserved(at, request.vm(), request.epoch(), request.memoryMiB())),
@@ -65,6 +64,11 @@ final class ServerReservations {
 
     static Decision<ServerEvent, ServerAction> refuse(
             ServerInput.Reserve request, ServerName server, String reason) {
+        return refuse(request, server, RefusalReason.other(reason));
+    }
+
+    private static Decision<ServerEvent, ServerAction> refuse(
+            ServerInput.Reserve request, ServerName server, RefusalReason reason) {
         return new Accepted<>(
                 List.of(),
                 List.of(

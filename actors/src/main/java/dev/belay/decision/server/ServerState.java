@@ -4,10 +4,12 @@ import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.StartReport;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.Instant;
@@ -41,8 +43,8 @@ public sealed interface ServerState {
      * @param fencingSuspension present if the server is unresponsive but fencing is suspended
      * @param qemu empty until the server has reported on its QEMU
      * @param components the last reported hardware health, or empty before the first report
-     * @param missingPrerequisites the VMs that the server would be unable to start, each with the
-     *     reported reason
+     * @param missingPrerequisites only the released form of {@code startReports}
+     * @param startReports whether the server could start each VM
      */
     record Live(
             Server server,
@@ -52,12 +54,35 @@ public sealed interface ServerState {
             Optional<Maintenance> maintenance,
             Optional<QemuInfo> qemu,
             List<Component> components,
-            @WireName("lacks") Map<VmName, String> missingPrerequisites)
+            @WireName("lacks") Map<VmName, String> missingPrerequisites,
+            @Since(5) Map<VmName, StartReport> startReports)
             implements Registered {
         public Live {
             reservations = Map.copyOf(reservations);
             components = List.copyOf(components);
             missingPrerequisites = Map.copyOf(missingPrerequisites);
+            startReports = Map.copyOf(startReports);
+        }
+
+        public Live(
+                Server server,
+                Map<VmName, Reservation> reservations,
+                FailureHistory failures,
+                Optional<FencingSuspension> fencingSuspension,
+                Optional<Maintenance> maintenance,
+                Optional<QemuInfo> qemu,
+                List<Component> components,
+                Map<VmName, StartReport> startReports) {
+            this(
+                    server,
+                    reservations,
+                    failures,
+                    fencingSuspension,
+                    maintenance,
+                    qemu,
+                    components,
+                    StartReport.toTexts(startReports),
+                    startReports);
         }
 
         public Live(
@@ -104,7 +129,7 @@ public sealed interface ServerState {
                     maintenance,
                     qemu,
                     components,
-                    missingPrerequisites);
+                    startReports);
         }
 
         @Override
@@ -117,7 +142,7 @@ public sealed interface ServerState {
                     newMaintenance,
                     qemu,
                     components,
-                    missingPrerequisites);
+                    startReports);
         }
 
         Live withFencingSuspension(Optional<FencingSuspension> newSuspension) {
@@ -129,7 +154,7 @@ public sealed interface ServerState {
                     maintenance,
                     qemu,
                     components,
-                    missingPrerequisites);
+                    startReports);
         }
 
         Live withQemu(QemuInfo reported) {
@@ -141,7 +166,7 @@ public sealed interface ServerState {
                     maintenance,
                     Optional.of(reported),
                     components,
-                    missingPrerequisites);
+                    startReports);
         }
 
         Live withServer(Server updated) {
@@ -153,7 +178,7 @@ public sealed interface ServerState {
                     maintenance,
                     qemu,
                     components,
-                    missingPrerequisites);
+                    startReports);
         }
 
         Live withReservations(Map<VmName, Reservation> newReservations) {
@@ -165,7 +190,7 @@ public sealed interface ServerState {
                     maintenance,
                     qemu,
                     components,
-                    missingPrerequisites);
+                    startReports);
         }
 
         Live withComponents(List<Component> reported) {
@@ -177,10 +202,10 @@ public sealed interface ServerState {
                     maintenance,
                     qemu,
                     reported,
-                    missingPrerequisites);
+                    startReports);
         }
 
-        Live withMissingPrerequisites(Map<VmName, String> reported) {
+        Live withStartReports(Map<VmName, StartReport> reported) {
             return new Live(
                     server,
                     reservations,

@@ -193,11 +193,9 @@ public final class ServerStateMachine {
         if (!report.incarnation().equals(state.server().incarnation())) {
             return ignored("not about the current incarnation " + state.server().incarnation());
         }
-        return report.missingPrerequisites().equals(state.missingPrerequisites())
+        return report.startReports().equals(state.startReports())
                 ? ignored("already known")
-                : accepted(
-                        new ServerEvent.MissingPrerequisitesChanged(
-                                at, report.missingPrerequisites()));
+                : accepted(new ServerEvent.MissingPrerequisitesChanged(at, report.startReports()));
     }
 
     static Accepted<ServerEvent, ServerAction> startFencing(

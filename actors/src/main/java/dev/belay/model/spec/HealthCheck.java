@@ -23,8 +23,8 @@ public record HealthCheck(
     public static final Duration RESTART_WINDOW = Duration.ofHours(24);
 
     /**
-     * Identifies failed checks among the problems and failover causes that are stored, so it must
-     * not change.
+     * Belay 0.4.0 infers the verdict from the beginning of a description, so that must stay as it
+     * is while that release can be in the cluster ({@code ReleasedTextsTest}).
      */
     private static final String PREFIX = "the health check (";
 
@@ -46,41 +46,51 @@ public record HealthCheck(
         };
     }
 
-    /** Describes a failure that justifies a restart. */
-    public String describeHang(String reason) {
-        return PREFIX
-                + target()
-                + ") failed"
-                + (type == Type.WATCHDOG ? "" : " for " + timeoutSeconds + " s")
-                + ": "
-                + reason;
+    /** Reports a failure that justifies a restart. */
+    public GuestProblem hang(String reason) {
+        return problem(
+                HealthVerdict.Kind.HANG,
+                "failed" + (type == Type.WATCHDOG ? "" : " for " + timeoutSeconds + " s"),
+                reason);
     }
 
-    /** Like {@link #describeHang}, for a guest that has not passed since it booted. */
-    public String describeFailedBoot(String reason) {
-        return PREFIX
-                + target()
-                + ") failed for "
-                + bootLimitSeconds()
-                + " s after the guest booted: "
-                + reason;
+    /** Like {@link #hang}, for a guest that has not passed since it booted. */
+    public GuestProblem failedBoot(String reason) {
+        return problem(
+                HealthVerdict.Kind.FAILED_BOOT,
+                "failed for " + bootLimitSeconds() + " s after the guest booted",
+                reason);
+    }
+
+    /** Reports a failure that may be caused by the check itself or by the network. */
+    public GuestProblem doubt(String reason) {
+        return problem(HealthVerdict.Kind.DOUBT, "does not pass", reason);
     }
 
     public int bootLimitSeconds() {
         return Math.max(bootSeconds, timeoutSeconds);
     }
 
-    /** Describes a failure that may be caused by the check itself or by the network. */
-    public String describeDoubt(String reason) {
-        return PREFIX + target() + ") does not pass: " + reason;
+    /** Returns whether the verdict justifies a restart under this check's target and times. */
+    public boolean isHang(HealthVerdict verdict) {
+        return verdict.kind() != HealthVerdict.Kind.DOUBT
+                && verdict.equals(verdict(verdict.kind()));
     }
 
-    /** Returns whether the text justifies a restart under this check's target and times. */
-    public boolean isHang(String problem) {
-        return problem.startsWith(describeHang("")) || problem.startsWith(describeFailedBoot(""));
+    private GuestProblem problem(HealthVerdict.Kind kind, String outcome, String reason) {
+        return new GuestProblem(
+                PREFIX + target() + ") " + outcome + ": " + reason, Optional.of(verdict(kind)));
     }
 
-    public static boolean isFailure(String problem) {
-        return problem.startsWith(PREFIX);
+    private HealthVerdict verdict(HealthVerdict.Kind kind) {
+        int seconds =
+                switch (kind) {
+                    case HANG -> type == Type.WATCHDOG ? 0 : timeoutSeconds;
+                    case FAILED_BOOT -> bootLimitSeconds();
+                    case DOUBT -> 0;
+                };
+        return type == Type.TCP
+                ? new HealthVerdict(kind, type, port, address, seconds)
+                : new HealthVerdict(kind, type, Optional.empty(), Optional.empty(), seconds);
     }
 }

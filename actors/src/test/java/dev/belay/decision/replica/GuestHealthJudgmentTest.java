@@ -39,7 +39,7 @@ class GuestHealthJudgmentTest {
                     };
         }
         return health.problem()
-                .map(problem -> CHECK.isHang(problem) ? "hung" : "doubtful")
+                .map(problem -> CHECK.isHang(problem.verdict().orElseThrow()) ? "hung" : "doubtful")
                 .orElse("healthy");
     }
 

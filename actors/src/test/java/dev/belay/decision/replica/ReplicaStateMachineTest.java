@@ -36,6 +36,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.GuestProblem;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -671,7 +672,9 @@ class ReplicaStateMachineTest {
     void invariantsHoldForEveryStateAndInput(ReplicaState state) {
         for (boolean hasLease : List.of(true, false)) {
             for (boolean isRunning : List.of(true, false)) {
-                var context = new ReplicaContext(hasLease, isRunning, Optional.of("kernel panic"));
+                var context =
+                        new ReplicaContext(
+                                hasLease, isRunning, Optional.of(GuestProblem.of("kernel panic")));
                 for (var input : inputs()) {
                     ServerSideInvariants.checkReplicaTransition(
                             state,

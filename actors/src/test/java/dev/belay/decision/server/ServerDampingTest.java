@@ -21,6 +21,7 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Evidence;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerState.Live;
 import dev.belay.model.Incarnation;
@@ -109,9 +110,7 @@ class ServerDampingTest {
                             new ServerAction.NotifyVm(
                                     new VmName("new"),
                                     new VmInput.ReservationRefused(
-                                            ALPHA,
-                                            EPOCH_7,
-                                            ServerExplanation.maintenanceReason(ALPHA))));
+                                            ALPHA, EPOCH_7, RefusalReason.maintenance(ALPHA))));
 
             submit(new ServerInput.Reserve(WEB, EPOCH_8, MEMORY_MIB));
             assertThat(lastActions)

@@ -24,6 +24,7 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Reservation;
@@ -209,21 +210,20 @@ class ServerFencingProofTest {
         void storesMissingPrerequisitesOnlyWhenChanged() {
             var prerequisitesReport =
                     new ServerInput.MissingPrerequisitesReported(
-                            INCARNATION_2, Map.of(WEB, "no bridge 'br7'"));
+                            INCARNATION_2, Map.of(WEB, StartReport.blockedBy("no bridge 'br7'")));
             var decision = decideAccepted(LIVE, prerequisitesReport);
 
             assertThat(decision.events())
                     .containsExactly(
                             new ServerEvent.MissingPrerequisitesChanged(
-                                    NOW, prerequisitesReport.missingPrerequisites()));
+                                    NOW, prerequisitesReport.startReports()));
             assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), prerequisitesReport))
                     .isTrue();
             assertThat(
                             isIgnored(
                                     LIVE,
                                     new ServerInput.MissingPrerequisitesReported(
-                                            INCARNATION_1,
-                                            prerequisitesReport.missingPrerequisites())))
+                                            INCARNATION_1, prerequisitesReport.startReports())))
                     .isTrue();
         }
 

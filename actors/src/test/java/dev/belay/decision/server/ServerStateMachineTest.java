@@ -15,6 +15,7 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerState.Fenced;
@@ -388,7 +389,8 @@ public class ServerStateMachineTest {
                                                     new VmInput.ReservationRefused(
                                                             ALPHA,
                                                             EPOCH_7,
-                                                            "only 4096 MiB of 4096 MiB free, 5000 MiB needed")))));
+                                                            RefusalReason.lackOfMemory(
+                                                                    4096, 4096, 5000))))));
         }
 
         @Test

@@ -10,6 +10,7 @@ import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component.Health;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.decision.vm.state.PlacementRefusal;
@@ -152,7 +153,7 @@ class HealthSummaryTest {
     @Test
     void vmThatLacksMemoryIsToldHowToGetIt() {
         var refusal =
-                new PlacementRefusal(BETA, "only 100 MiB of 8192 MiB free, 8000 MiB needed", false);
+                new PlacementRefusal(BETA, RefusalReason.lackOfMemory(100, 8192, 8000), false);
         var waiting = new Waiting(sharedDiskVm("web", ALPHA, 8000, 0).vm(), List.of(refusal));
 
         var concerns =

@@ -88,7 +88,8 @@ final class BackupJobCommand {
                                     remark(vm, "failed", "FAILED. "),
                                     remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
                                     remark(vm, "copied", "Off-site copy: ")
-                                            .filter(text -> text.contains("not removed")),
+                                            .filter(_ ->
+                                                    vm.at("/copied/pruningFailed").asBoolean()),
                                     remark(vm, "saved", "OK. "))
                             .flatMap(Optional::stream)
                             .findFirst();

@@ -27,6 +27,7 @@ final class VmActivities {
     private enum Goal {
         RUN,
         STOP,
+        POWER_OFF,
         MIGRATE
     }
 
@@ -98,7 +99,7 @@ final class VmActivities {
                                 .isPresent();
                 begin(
                         activity(commit, (isKill ? "Power off " : "Shut down ") + name),
-                        Goal.STOP,
+                        isKill ? Goal.POWER_OFF : Goal.STOP,
                         Optional.empty());
             }
             case "Delete" -> begin(activity(commit, "Delete " + name), Goal.STOP, Optional.empty());
@@ -164,9 +165,9 @@ final class VmActivities {
         var activity = activity(commit, text);
         var open = unfinished.get(commit.entityName());
         if (open != null
-                && open.goal() == Goal.STOP
+                && (open.goal() == Goal.STOP || open.goal() == Goal.POWER_OFF)
                 && open.activity().user().equals(activity.user())) {
-            var verb = open.activity().text().startsWith("Power off") ? "Reset " : "Reboot ";
+            var verb = open.goal() == Goal.POWER_OFF ? "Reset " : "Reboot ";
             activity = open.activity().withText(verb + commit.entityName());
             unfinished.remove(commit.entityName());
         }
@@ -251,7 +252,7 @@ final class VmActivities {
         var activity =
                 switch (open.goal()) {
                     case RUN -> followStart(open.activity(), commit, state);
-                    case STOP ->
+                    case STOP, POWER_OFF ->
                             open.activity()
                                     .withResult(
                                             isGone(state) ? TaskState.DONE : TaskState.RUNNING, "");

@@ -1,10 +1,9 @@
 package dev.belay.feature.backup;
 
-import static java.util.stream.Collectors.joining;
-
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
@@ -78,13 +77,18 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     }
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
-        var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).collect(joining(" "));
+        var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).toList();
+        var vmIdsText = reader.supports(ClusterFeature.VM_ID_LISTS) ? "" : String.join(" ", vmIds);
         return owner.targetDirectories().isEmpty()
                 ? Map.of()
                 : HandlerGroup.await(
                         serverQueries.askAll(replyTo ->
                                 new ServerQueryHandler.ListBackups(
-                                        owner.vm(), vmIds, owner.targetDirectories(), replyTo)));
+                                        owner.vm(),
+                                        vmIdsText,
+                                        owner.targetDirectories(),
+                                        replyTo,
+                                        vmIds)));
     }
 
     List<BackupView> merge(

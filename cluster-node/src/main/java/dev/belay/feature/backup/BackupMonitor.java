@@ -32,6 +32,7 @@ final class BackupMonitor {
     private final ActorSystem<?> system;
     private final Clock clock;
     private final Instant startedAt;
+    private final boolean isOffsiteCopy;
     private final BooleanSupplier shouldContinue;
 
     private final Set<String> notes = new LinkedHashSet<>();
@@ -43,7 +44,12 @@ final class BackupMonitor {
      * it returns false.
      */
     BackupMonitor(
-            ActorSystem<?> system, Clock clock, Instant startedAt, BooleanSupplier shouldContinue) {
+            ActorSystem<?> system,
+            Clock clock,
+            Instant startedAt,
+            boolean isOffsiteCopy,
+            BooleanSupplier shouldContinue) {
+        this.isOffsiteCopy = isOffsiteCopy;
         this.system = system;
         this.clock = clock;
         this.startedAt = startedAt;
@@ -62,7 +68,7 @@ final class BackupMonitor {
             throws InterruptedException {
         try {
             return switch (startReply.toCompletableFuture().get()) {
-                case Reply.Refused<Source<ProgressLine, ?>>(_, var reason) -> failure(reason);
+                case Reply.Refused<Source<ProgressLine, ?>>(_, var reason, _) -> failure(reason);
                 case Reply.Done<Source<ProgressLine, ?>>(var progress) -> consume(progress);
             };
         } catch (ExecutionException e) {
@@ -124,20 +130,26 @@ final class BackupMonitor {
         }
         var details = notes.isEmpty() ? "" : ": " + String.join("; ", notes);
         return line.done()
-                ? result(Optional.of(line.backupDirectory()), "On " + line.server() + details)
+                // An off-site copy warns only if it cannot remove older copies.
+                ? result(
+                        Optional.of(line.backupDirectory()),
+                        "On " + line.server() + details,
+                        isOffsiteCopy && line.warning().isPresent())
                 : Optional.empty();
     }
 
     private Optional<BackupAttempt> failure(String reason) {
-        return result(Optional.empty(), reason);
+        return result(Optional.empty(), reason, false);
     }
 
-    private Optional<BackupAttempt> result(Optional<String> directory, String message) {
+    private Optional<BackupAttempt> result(
+            Optional<String> directory, String message, boolean pruningFailed) {
         return Optional.of(
                 new BackupAttempt(
                         startedAt,
                         clock.instant(),
                         directory,
-                        message.substring(0, Math.min(message.length(), MAX_MESSAGE_LENGTH))));
+                        message.substring(0, Math.min(message.length(), MAX_MESSAGE_LENGTH)),
+                        pruningFailed));
     }
 }

@@ -98,7 +98,7 @@ final class BackupScheduler {
                         schedule.keep(),
                         startedAt);
         LOG.info("starting daily backup of {} to {}", plan.vm(), parameters.directory());
-        return new BackupMonitor(system, clock, startedAt, () -> shouldContinue(plan))
+        return new BackupMonitor(system, clock, startedAt, false, () -> shouldContinue(plan))
                 .awaitResult(backupService.start(vmState.get(), parameters, BackupOptions.DAILY))
                 .map(attempt -> new RecordAttempt(plan.vm(), plan.createdAt(), attempt));
     }

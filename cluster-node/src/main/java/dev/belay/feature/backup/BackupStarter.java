@@ -129,7 +129,7 @@ record BackupStarter(
         var serversByRefusal = new LinkedHashMap<String, String>();
         for (var job : jobs) {
             var reply = recordDiskJob(job, send(job, extraTimeout));
-            if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason))) {
+            if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason, _))) {
                 return reply.map(progress -> recordOnCompletion(job.disks().vm(), progress));
             }
             serversByRefusal.merge(

@@ -68,7 +68,7 @@ record FileSystemFreeze(
         return switch (freezeReply) {
             case Reply.Done<RemoteStreams>(var freezeStream) ->
                     startThenThaw(freezeStream, startBackup);
-            case Reply.Refused<RemoteStreams>(_, var reason) ->
+            case Reply.Refused<RemoteStreams>(_, var reason, _) ->
                     withNotFrozenWarning(startBackup.get(), reason);
         };
     }

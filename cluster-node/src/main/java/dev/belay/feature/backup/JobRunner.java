@@ -132,7 +132,8 @@ final class JobRunner {
                                 && history.find(job.name())
                                         .flatMap(this::findTarget)
                                         .equals(Optional.of(work.target()));
-        return new BackupMonitor(node.system(), Clock.systemUTC(), startedAt, shouldContinue)
+        return new BackupMonitor(
+                        node.system(), Clock.systemUTC(), startedAt, offsite, shouldContinue)
                 .awaitResult(reply)
                 .map(attempt ->
                         new JobAttempt(

@@ -104,7 +104,7 @@ final class DrillScheduler {
         }
         var startReply = awaitReply(runner.beginDrill(server, allowPowerOff));
         if (startReply.isPresent()
-                && startReply.get() instanceof Reply.Refused<Drill>(var _, var reason)) {
+                && startReply.get() instanceof Reply.Refused<Drill>(var _, var reason, _)) {
             LOG.warn("scheduled drill on {} skipped: {}", server, reason);
             var _ =
                     tryCommit(

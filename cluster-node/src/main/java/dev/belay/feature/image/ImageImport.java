@@ -63,7 +63,7 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
                                     Optional.of(auditWithCurrentTime))
                             .toCompletableFuture()
                             .join();
-            return reply instanceof Reply.Refused<Images>(_, var reason)
+            return reply instanceof Reply.Refused<Images>(_, var reason, _)
                     ? Optional.of(reason)
                     : Optional.empty();
         } catch (CompletionException e) {

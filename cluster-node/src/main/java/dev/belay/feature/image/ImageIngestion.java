@@ -162,7 +162,7 @@ record ImageIngestion(
 
     private Source<ProgressLine, ?> startImport(String name, Path file, AuditRecord auditRecord) {
         var reply = HandlerGroup.await(importer.add(name, file.toString(), auditRecord));
-        if (reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason)) {
+        if (reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason, _)) {
             reply = Reply.conflict(hideTemporaryPath(reason, file));
         }
         return progressOrThrow(reply)

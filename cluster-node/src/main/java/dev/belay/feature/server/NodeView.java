@@ -106,7 +106,7 @@ public record NodeView(
                 qemuInfo.map(QemuInfo::version),
                 qemuInfo.map(QemuInfo::machine),
                 qemuInfo.map(QemuInfo::accelerator),
-                qemuInfo.map(QemuInfo::cpuDescription),
+                qemuInfo.map(qemu -> qemu.cpu().text()),
                 qemuInfo.map(info -> info.lockstepProblem().isEmpty()),
                 node.vms(),
                 secondaries,

@@ -113,7 +113,7 @@ record RebalanceResource(ApiContext api) implements Resource {
         if (api.replyAwaiter()
                         .awaitWithTimeout(
                                 api.entities().request(name, request, caller.auditRecord(request)))
-                instanceof Reply.Refused<VmState>(_, var reason)) {
+                instanceof Reply.Refused<VmState>(_, var reason, _)) {
             throw abortError(name, reason);
         }
         var elapsedOutsideSync = Duration.ZERO;

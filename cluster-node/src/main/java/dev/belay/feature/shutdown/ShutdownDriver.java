@@ -113,12 +113,14 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
 
     private void start(ClusterShutdown shutdown, List<VmName> vms) {
         var replies = send(shutdown, vms, new VmInput.Start());
-        if (replies.contains(VmEntity.SHUTDOWN_STEP_NOT_DUE)) {
+        if (replies.stream()
+                .anyMatch(reply ->
+                        reply instanceof Reply.Refused<VmState> refusal && refusal.isPremature())) {
             throw new IllegalStateException("a VM's coordinator has not seen the shutdown end");
         }
         var started = new ArrayList<VmName>();
         for (int i = 0; i < vms.size(); i++) {
-            if (replies.get(i) instanceof Reply.Refused<VmState>(_, var reason)) {
+            if (replies.get(i) instanceof Reply.Refused<VmState>(_, var reason, _)) {
                 LOG.error("cannot start {} after the cluster shutdown: {}", vms.get(i), reason);
             } else {
                 started.add(vms.get(i));

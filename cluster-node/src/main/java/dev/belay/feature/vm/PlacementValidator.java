@@ -85,7 +85,11 @@ record PlacementValidator(ClusterReader reader) {
                                                 : "reachable server in placement.only",
                                         explanation),
                         "Change the specification, or fix these problems on at least one server.",
-                        Map.of("servers", problemsByServer)));
+                        Map.of("servers", problemsByServer)),
+                reports.entrySet().stream()
+                        .anyMatch(report ->
+                                spec.placement().allows(report.getKey())
+                                        && VmQueries.isTimeout(report.getValue())));
     }
 
     /**

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import java.util.List;
 import java.util.function.Function;
@@ -26,15 +25,10 @@ final class SequentialChecks {
             try {
                 return check.get();
             } catch (ProblemException e) {
-                if (attempt == MAX_ATTEMPTS || !isTimeout(e.problem())) {
+                if (attempt == MAX_ATTEMPTS || !e.isTimeout()) {
                     throw e;
                 }
             }
         }
-    }
-
-    private static boolean isTimeout(Problem problem) {
-        return problem.code() == Problem.Code.NOT_RESPONDING
-                || problem.detail().contains(VmQueries.NO_RESPONSE.problems().getFirst());
     }
 }

@@ -203,7 +203,8 @@ record VmCreationHandler(
         } catch (ProblemException e) {
             throw body.isBatch()
                     ? new ProblemException(
-                            e.problem().wrapDetail("VM '%s': ".formatted(spec.name()), ""))
+                            e.problem().wrapDetail("VM '%s': ".formatted(spec.name()), ""),
+                            e.isTimeout())
                     : e;
         }
     }

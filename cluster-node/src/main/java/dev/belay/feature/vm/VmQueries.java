@@ -59,6 +59,11 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
         this(api.reader(), api.servers());
     }
 
+    @SuppressWarnings("ReferenceEquality") // A server's own report is no timeout, whatever it says.
+    static boolean isTimeout(EligibilityReport report) {
+        return report == NO_RESPONSE;
+    }
+
     /** Returns each reachable server's report on whether it can run the specified VM. */
     Map<ServerName, EligibilityReport> checkEligibility(VmSpec spec) {
         var reachableServers = serverQueries.reachableServers();

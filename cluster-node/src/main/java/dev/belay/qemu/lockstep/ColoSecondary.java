@@ -5,7 +5,6 @@ import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.relay.RelayOptions;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
@@ -14,8 +13,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
-import java.util.List;
-import java.util.stream.IntStream;
 
 /** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
 public final class ColoSecondary {
@@ -48,39 +45,19 @@ public final class ColoSecondary {
         var migrationPort = qmp.run("query-migrate").path("socket-address").path(0).path("port");
         var nbdPort = startNbdServer(qmp, host);
         var chardevs = qmp.chardevs();
-        var nicPorts = new ArrayList<PairAddress.NicPorts>();
+        var nics = new ArrayList<PairAddress.SecondaryNic>();
         for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
             var chardevIds = PairQemuArguments.secondaryChardevs(nicIndex);
-            nicPorts.add(
-                    new PairAddress.NicPorts(
+            nics.add(
+                    new PairAddress.SecondaryNic(
                             parsePort(chardevs.getOrDefault(chardevIds.get(0), "")),
-                            parsePort(chardevs.getOrDefault(chardevIds.get(1), ""))));
+                            parsePort(chardevs.getOrDefault(chardevIds.get(1), "")),
+                            parsePort(
+                                    chardevs.getOrDefault(
+                                            PairQemuArguments.markerId(nicIndex), ""))));
         }
-        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
-            int markerPort =
-                    parsePort(chardevs.getOrDefault(PairQemuArguments.markerId(nicIndex), ""));
-            nicPorts.add(new PairAddress.NicPorts(markerPort, nicPorts.get(nicIndex).compare()));
-        }
-        int handshakePort = LockstepHandshake.listen(qmp, host);
-        nicPorts.add(new PairAddress.NicPorts(handshakePort, handshakePort));
-        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, nicPorts);
-    }
-
-    /** Decodes the ports that {@link #listen} has published. */
-    public static List<RelayOptions.SecondaryNic> nicPorts(PairAddress address, int nicCount) {
-        var ports = address.nics();
-        return IntStream.range(0, nicCount)
-                .mapToObj(nic ->
-                        new RelayOptions.SecondaryNic(
-                                ports.get(nic).mirror(),
-                                ports.get(nic).compare(),
-                                ports.get(nicCount + nic).mirror()))
-                .toList();
-    }
-
-    /** Returns the port of the {@link LockstepHandshake}. */
-    public static int handshakePort(PairAddress address, int nicCount) {
-        return address.nics().get(2 * nicCount).mirror();
+        var relay = new PairAddress.RelayPorts(nics, LockstepHandshake.listen(qmp, host));
+        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, relay);
     }
 
     /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */

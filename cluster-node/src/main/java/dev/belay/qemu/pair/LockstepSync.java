@@ -9,7 +9,6 @@ import dev.belay.os.Await;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
 import dev.belay.qemu.lockstep.LockstepHandshake;
 import dev.belay.qemu.lockstep.RelayFilters;
@@ -70,7 +69,7 @@ public final class LockstepSync {
         this.secondaryEpoch = state.peer().epoch();
         this.nicFilters = new RelayFilters(qmp, manifest.spec().nics().size());
         this.diskCount = manifest.spec().disks().size();
-        this.handshakePort = ColoSecondary.handshakePort(peerAddress, nicFilters.nicCount());
+        this.handshakePort = peerAddress.relay().orElseThrow().handshake();
         this.memoryCopy =
                 new MemoryCopy(qmp, "unix:" + relay.files().migrationSocket(), "x-colo", true);
         this.dirtyTrackingWorkaround = new DirtyTrackingWorkaround(qmp);
@@ -126,7 +125,7 @@ public final class LockstepSync {
                         peerAddress.host(),
                         peerAddress.migrationPort(),
                         peerAddress.nbdPort(),
-                        ColoSecondary.nicPorts(peerAddress, spec.nics().size())),
+                        peerAddress.relay().orElseThrow().nics()),
                 throwIfAborted);
     }
 

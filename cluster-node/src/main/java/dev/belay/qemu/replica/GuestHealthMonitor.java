@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import dev.belay.decision.replica.GuestHealth;
 import dev.belay.decision.replica.WatchdogHealth;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
@@ -35,7 +36,7 @@ public final class GuestHealthMonitor {
     private WatchdogHealth watchdog = WatchdogHealth.UNPROVEN;
     private boolean hasNewExpiry;
     private boolean hasNewReset;
-    private Optional<String> expiry = Optional.empty();
+    private Optional<GuestProblem> expiry = Optional.empty();
 
     GuestHealthMonitor(Replica replica) {
         this.replica = replica;
@@ -67,7 +68,7 @@ public final class GuestHealthMonitor {
         }
     }
 
-    synchronized Optional<String> problem() {
+    synchronized Optional<GuestProblem> problem() {
         return expiry.or(health::problem);
     }
 

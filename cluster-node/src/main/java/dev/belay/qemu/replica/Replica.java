@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
@@ -400,13 +401,13 @@ public final class Replica {
      * Returns a user-facing description of any detected problem with the running guest. As a side
      * effect, this method may repair the guest's bridge connections.
      */
-    public Optional<String> problem() {
+    public Optional<GuestProblem> problem() {
         var other = problemBesidesHealthCheck();
         // A failed check comes first, because it can restart the VM.
         return health.problem()
                 .filter(_ -> isRunning())
-                .map(verdict -> verdict + other.map(text -> ". Also, " + text).orElse(""))
-                .or(() -> other);
+                .map(failure -> other.map(failure::and).orElse(failure))
+                .or(() -> other.map(GuestProblem::of));
     }
 
     private Optional<String> problemBesidesHealthCheck() {

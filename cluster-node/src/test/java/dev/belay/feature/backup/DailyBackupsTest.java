@@ -160,7 +160,12 @@ class DailyBackupsTest {
                         Source.never(),
                         Sink.<ByteString>onComplete(_ -> streamClosed.complete(null)));
         var attempt =
-                new BackupMonitor(TEST_KIT.system(), Clock.systemUTC(), startedAt, shouldContinue)
+                new BackupMonitor(
+                                TEST_KIT.system(),
+                                Clock.systemUTC(),
+                                startedAt,
+                                false,
+                                shouldContinue)
                         .awaitResult(
                                 CompletableFuture.completedFuture(
                                         new Reply.Done<>(ProgressChannel.decode(idleStreams))));

@@ -73,7 +73,7 @@ class DrillRunnerTest {
     /** Returns an empty string if the drill began. */
     private String beginDrillAndGetRefusal(ServerName server, boolean allowPowerOff) {
         return runner.beginDrill(server, allowPowerOff).toCompletableFuture().join()
-                        instanceof Reply.Refused<Drill>(var _, var reason)
+                        instanceof Reply.Refused<Drill>(var _, var reason, _)
                 ? reason
                 : "";
     }

@@ -19,12 +19,10 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.commons.codec.digest.DigestUtils;
@@ -368,21 +366,11 @@ class ImportApiTest {
 
     @Test
     void retriesVmCreationWhenServersTimeOut() throws IOException {
-        var remainingTimeouts = new AtomicInteger();
-        node.cluster.eligibilityProblems =
-                new HashMap<>(node.cluster.eligibilityProblems) {
-                    @Override
-                    public List<String> get(Object server) {
-                        return remainingTimeouts.getAndDecrement() > 0
-                                ? List.of("no response in time")
-                                : List.of();
-                    }
-                };
         // The servers must not time out until the initial checks have passed. The first free-space
         // query comes after those checks, during the disk copy.
         freeSpace =
                 _ -> {
-                    remainingTimeouts.set(6);
+                    node.cluster.eligibilityTimeouts.set(12);
                     return Long.MAX_VALUE;
                 };
 

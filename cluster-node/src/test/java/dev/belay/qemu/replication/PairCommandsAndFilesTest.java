@@ -23,6 +23,7 @@ import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StorageSettings;
+import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.lockstep.ColoSecondary;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.runtime.Manifest;
@@ -180,13 +181,33 @@ class PairCommandsAndFilesTest {
     @Test
     void pairStateIsPersisted() throws IOException {
         var files = ReplicaFiles.of(dir, SECONDARY.vm(), SECONDARY.epoch());
-        var address = new PairAddress("10.0.0.2", 1, 2, List.of(new PairAddress.NicPorts(3, 4)));
+        var address =
+                new PairAddress(
+                        "10.0.0.2",
+                        1,
+                        2,
+                        new PairAddress.RelayPorts(
+                                List.of(new PairAddress.SecondaryNic(3, 4, 5)), 6));
         var state = new PairState(PairState.Stage.PREPARED, PRIMARY, address);
         assertThat(PairState.read(files)).isEmpty();
         state.write(files);
         assertThat(PairState.read(files)).contains(state);
         PairState.delete(files);
         assertThat(PairState.read(files)).isEmpty();
+    }
+
+    @Test
+    void readsRelayPortsFromAddressThatRelease040Stored() throws IOException {
+        var stored =
+                """
+                {"purpose": "LOCKSTEP", "host": "10.0.0.2", "migration": 1, "disks": 2, "base": null,
+                 "nics": [{"mirror": 3, "compare": 4}, {"mirror": 5, "compare": 4}, {"mirror": 6, "compare": 6}]}
+                """;
+
+        assertThat(StoredJson.MAPPER.readValue(stored, PairAddress.class).relay())
+                .contains(
+                        new PairAddress.RelayPorts(
+                                List.of(new PairAddress.SecondaryNic(3, 4, 5)), 6));
     }
 
     @Test

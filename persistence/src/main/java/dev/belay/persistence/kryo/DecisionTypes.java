@@ -79,6 +79,7 @@ public final class DecisionTypes implements KryoTypes {
         registerInputsAndActions(registry);
         BackupTypes.register(registry);
         ClusterFeatureTypes.register(registry);
+        ReleasedTextTypes.register(registry);
     }
 
     private static void registerNestedTypes(Registry registry) {

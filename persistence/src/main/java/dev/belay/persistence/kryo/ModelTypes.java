@@ -68,5 +68,9 @@ public final class ModelTypes implements KryoTypes {
         registry.since(3, DiskBus.TPM);
         registry.nested(130, ClusterImage.class, since(2));
         registry.nested(131, StoredBackup.class, since(3));
+        registry.nested(132, PairAddress.RelayPorts.class, since(5));
+        registry.nested(133, PairAddress.SecondaryNic.class, since(5));
+        registry.derive(
+                PairAddress.class, "relay", address -> ReleasedTexts.relayPorts(address.nics()));
     }
 }

@@ -7,6 +7,7 @@ import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.Since;
 import dev.belay.persistence.kryo.testing.RandomValueGenerator;
 import java.io.NotSerializableException;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -114,6 +115,15 @@ class AddedComponentTest {
         assertThat(THIRD_RELEASE.requiredVersion(parcel)).isEqualTo(SECOND);
         assertThat(send(THIRD_RELEASE, SECOND_RELEASE, parcel)).isEqualTo(asSecond);
         assertThat(send(SECOND_RELEASE, THIRD_RELEASE, asSecond)).isEqualTo(parcel);
+    }
+
+    @Test
+    void additionsFollowOriginalComponentsInDeclaredOrder() {
+        var parcel = new ThirdParcel(new ThirdLabel("ab", 1, true, Optional.empty()), Map.of(), 3);
+
+        // The label has copies, text, fragile and carrier. The empty map and the weight follow.
+        assertThat(HexFormat.of().formatHex(THIRD_RELEASE.toBytes(parcel)))
+                .isEqualTo("01" + "02" + "01026162" + "01" + "0100" + "1800" + "06");
     }
 
     @Test

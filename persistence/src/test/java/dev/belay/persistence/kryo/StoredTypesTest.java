@@ -3,6 +3,7 @@ package dev.belay.persistence.kryo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Evidence;
@@ -10,7 +11,9 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SharedDiskStatus;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
@@ -245,7 +248,7 @@ class StoredTypesTest {
                     "11.1.3",
                     "pc-i440fx-11.1",
                     "kvm",
-                    "host (AMD EPYC 9354)",
+                    CpuIdentity.ofModel("host (AMD EPYC 9354)"),
                     Optional.of("it was never tried"));
 
     private static final Optional<ServerState.Maintenance> MAINTENANCE =
@@ -260,8 +263,8 @@ class StoredTypesTest {
                             "eth0 has no carrier"),
                     new Component(Component.Kind.MEMORY, "mc0", Component.Health.HEALTHY, ""));
 
-    private static final Map<VmName, String> MISSING_PREREQUISITES =
-            Map.of(WEB, "This server has no bridge 'br7'.");
+    private static final Map<VmName, StartReport> MISSING_PREREQUISITES =
+            Map.of(WEB, StartReport.blockedBy("This server has no bridge 'br7'."));
 
     private static final FailureHistory FAILURE_HISTORY =
             new FailureHistory(4, List.of(2L, 3L, 4L), true);
@@ -437,7 +440,7 @@ class StoredTypesTest {
     private static ServerState.Live liveState(
             Optional<ServerState.FencingSuspension> suspension,
             List<Component> components,
-            Map<VmName, String> missingPrerequisites) {
+            Map<VmName, StartReport> missingPrerequisites) {
         return new ServerState.Live(
                 SERVER,
                 Map.of(WEB, new ServerState.Reservation(new Epoch(7), 2048)),
@@ -730,7 +733,10 @@ class StoredTypesTest {
                 Map.entry(
                         "vm.TroubleBegan/1",
                         new VmEvent.ProblemBegan(
-                                TIMESTAMP, PRIMARY_REPLICA_ID, "its disk 'data' has no room")),
+                                TIMESTAMP,
+                                PRIMARY_REPLICA_ID,
+                                "its disk 'data' has no room",
+                                Optional.empty())),
                 Map.entry(
                         "vm.TroubleEnded/1",
                         new VmEvent.ProblemEnded(TIMESTAMP, PRIMARY_REPLICA_ID)),
@@ -797,7 +803,7 @@ class StoredTypesTest {
                                 TIMESTAMP,
                                 PRIMARY_REPLICA_ID,
                                 SECONDARY_REPLICA_ID,
-                                "its QEMU ended",
+                                RefusalReason.other("its QEMU ended"),
                                 true)),
                 Map.entry(
                         "vm.SoloGranted/1",

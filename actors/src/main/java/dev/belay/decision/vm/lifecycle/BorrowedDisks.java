@@ -2,6 +2,7 @@ package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -89,9 +90,14 @@ final class BorrowedDisks {
             case VmInput.Reserved(var server, _, var epoch)
                     when server.equals(mirror.server()) && epoch.equals(mirror.epoch()) ->
                     borrowDisksAndMigrate(builder, state, mirror);
-            case VmInput.ReservationRefused(var server, var epoch, var reason)
-                    when server.equals(mirror.server()) && epoch.equals(mirror.epoch()) ->
-                    cancelPairing(builder, List.of(new PlacementRefusal(server, reason, true)));
+            case VmInput.ReservationRefused refusal
+                    when refusal.server().equals(mirror.server())
+                            && refusal.epoch().equals(mirror.epoch()) ->
+                    cancelPairing(
+                            builder,
+                            List.of(
+                                    new PlacementRefusal(
+                                            refusal.server(), refusal.refusalReason(), true)));
             case VmInput.Tick _ ->
                     usesUnhealthyComponent(state.vm(), state.replicaId(), context)
                                     && ServerEligibility.unavailabilityReason(
@@ -314,12 +320,13 @@ final class BorrowedDisks {
                     VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, diskLender));
             case VmInput.SyncFailed(var primary, var secondary, var reason)
                     when primary.equals(state.primary()) && secondary.equals(diskLender) ->
-                    abortMigration(builder, state, reason).build();
-            case VmInput.ReservationRefused(var server, var epoch, var reason)
-                    when server.equals(diskLender.server()) && epoch.equals(diskLender.epoch()) ->
-                    abortMigration(builder, state, reason).build();
+                    abortMigration(builder, state, RefusalReason.other(reason)).build();
+            case VmInput.ReservationRefused refusal
+                    when refusal.server().equals(diskLender.server())
+                            && refusal.epoch().equals(diskLender.epoch()) ->
+                    abortMigration(builder, state, refusal.refusalReason()).build();
             case VmInput.Tick _ when context.view().isInMaintenance(diskLender.server()) ->
-                    abortMigration(builder, state, EvacuationPolicy.maintenanceReason(diskLender))
+                    abortMigration(builder, state, RefusalReason.maintenance(diskLender.server()))
                             .build();
             case VmInput.Tick _, VmInput.BackOffElapsed _ ->
                     VmDecisionBuilder.ignored("migrating to server " + diskLender.server());
@@ -331,7 +338,10 @@ final class BorrowedDisks {
             VmDecisionBuilder builder, Syncing state, ReplicaId diskLender) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), diskLender)) {
             return restartAfterDiskLenderLoss(
-                    abortMigration(builder, state, "the target server is not responding"),
+                    abortMigration(
+                            builder,
+                            state,
+                            RefusalReason.other("the target server is not responding")),
                     state.primary(),
                     diskLender,
                     "currently not responding");
@@ -344,7 +354,7 @@ final class BorrowedDisks {
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */
     static VmDecisionBuilder abortMigration(
-            VmDecisionBuilder builder, Syncing state, String reason) {
+            VmDecisionBuilder builder, Syncing state, RefusalReason reason) {
         var diskLender = state.secondary();
         return builder.addEvent(
                         new VmEvent.PairAborted(
@@ -374,7 +384,7 @@ final class BorrowedDisks {
                 abortMigration(
                         new VmDecisionBuilder(context, state),
                         state,
-                        "interrupted by another operation");
+                        RefusalReason.other("interrupted by another operation"));
         builder.addAll(accepted);
         return builder.build();
     }

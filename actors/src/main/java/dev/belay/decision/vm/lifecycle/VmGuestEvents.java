@@ -45,10 +45,11 @@ final class VmGuestEvents {
 
     static Decision<VmEvent, VmAction> onHealthReported(
             Present state, VmDecisionContext context, VmInput.GuestHealthReported report) {
-        var recordedProblem = state.vm().problem().map(Problem::description);
+        var recorded = state.vm().problem();
         if (ReplicaIds.isDownOrFailingOver(state)
                 || !ReplicaIds.current(state).equals(Optional.of(report.replicaId()))
-                || recordedProblem.equals(report.problem())) {
+                || (recorded.map(Problem::description).equals(report.problem())
+                        && recorded.flatMap(Problem::verdict).equals(report.verdict()))) {
             return VmDecisionBuilder.ignored("the health report is outdated or contains no change");
         }
         return new VmDecisionBuilder(context, state)
@@ -56,7 +57,10 @@ final class VmGuestEvents {
                         report.problem()
                                 .<VmEvent>map(description ->
                                         new VmEvent.ProblemBegan(
-                                                context.at(), report.replicaId(), description))
+                                                context.at(),
+                                                report.replicaId(),
+                                                description,
+                                                report.verdict()))
                                 .orElseGet(() ->
                                         new VmEvent.ProblemEnded(context.at(), report.replicaId())))
                 .build();

@@ -22,14 +22,14 @@ final class VmHungGuest {
                 .filter(_ ->
                         ReplicaIds.current(state).equals(Optional.of(replicaId))
                                 && ServerEligibility.isEligibleToRun(context.view(), replicaId))
-                .filter(problem ->
-                        HealthRestarts.shouldRestart(state, problem, context.view(), context.at()))
+                .filter(_ ->
+                        HealthRestarts.shouldRestart(
+                                state, report.verdict(), context.view(), context.at()))
                 .map(problem ->
-                        VmRecovery.killForRestart(
+                        VmRecovery.killHungGuest(
                                         withoutSecondary(state, context, problem),
                                         replicaId,
-                                        problem,
-                                        false)
+                                        problem)
                                 .build());
     }
 

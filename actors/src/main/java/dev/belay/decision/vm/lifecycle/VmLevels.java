@@ -73,7 +73,7 @@ public final class VmLevels {
                                 .flatMap(server -> server.qemu().stream())
                                 .noneMatch(QemuInfo::supportsSecureBootInLockstep)
                 ? reject(
-                        "Level SYSTEM does not support Secure Boot on these servers. After an update of Belay is final, restart or live-migrate all VMs with Secure Boot. If that does not help, QEMU has failed a self-test: use level COMPONENT, or set firmware: uefi")
+                        "Level SYSTEM does not support Secure Boot on these servers. Restart or live-migrate all VMs with Secure Boot that an older release started. If that does not help, QEMU has failed a self-test: use level COMPONENT, or set firmware: uefi")
                 : Optional.empty();
     }
 

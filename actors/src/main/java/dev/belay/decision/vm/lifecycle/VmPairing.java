@@ -2,6 +2,7 @@ package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -81,13 +82,16 @@ final class VmPairing {
                                                 context.at(), state.replicaId(), secondary));
                 yield builder.addAction(prepareSecondaryAction((Syncing) builder.state())).build();
             }
-            case VmInput.ReservationRefused(var server, var epoch, var reason)
-                    when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
+            case VmInput.ReservationRefused refusal
+                    when refusal.server().equals(state.candidate())
+                            && refusal.epoch().equals(nextEpoch) ->
                     SecondServerSearch.search(
                                     new VmDecisionBuilder(context, state),
                                     state.replicaId(),
                                     ServerEligibility.withReportedRefusal(
-                                            state.refusals(), server, reason))
+                                            state.refusals(),
+                                            refusal.server(),
+                                            refusal.refusalReason()))
                             .build();
             case VmInput.Tick _ ->
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
@@ -117,7 +121,7 @@ final class VmPairing {
     }
 
     private static Decision<VmEvent, VmAction> tryAnotherServer(
-            Pairing state, VmDecisionContext context, String reason) {
+            Pairing state, VmDecisionContext context, RefusalReason reason) {
         var builder =
                 new VmDecisionBuilder(context, state)
                         .addAction(
@@ -208,10 +212,15 @@ final class VmPairing {
                             .build();
             // A refusal can arrive even during the sync. A server that accepted a mirror, which
             // needs no memory, may later refuse the memory for a lockstep secondary.
-            case VmInput.ReservationRefused(var server, var epoch, var reason)
-                    when server.equals(state.secondary().server())
-                            && epoch.equals(state.secondary().epoch()) ->
-                    abortSync(new VmDecisionBuilder(context, state), state, reason, false).build();
+            case VmInput.ReservationRefused refusal
+                    when refusal.server().equals(state.secondary().server())
+                            && refusal.epoch().equals(state.secondary().epoch()) ->
+                    abortSync(
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    refusal.refusalReason(),
+                                    false)
+                            .build();
             case VmInput.SyncFailed(var primary, var secondary, var reason)
                     when isCurrentPair(state, primary, secondary) ->
                     SecondServerSearch.searchIfNeeded(
@@ -235,7 +244,7 @@ final class VmPairing {
                     abortSync(
                                     new VmDecisionBuilder(context, state),
                                     state,
-                                    EvacuationPolicy.departureReason(
+                                    EvacuationPolicy.reasonToLeave(
                                             state.vm(), state.secondary(), context.view()),
                                     false)
                             .build();
@@ -360,6 +369,11 @@ final class VmPairing {
      */
     static VmDecisionBuilder abortSync(
             VmDecisionBuilder builder, Syncing state, String reason, boolean skipGoSolo) {
+        return abortSync(builder, state, RefusalReason.other(reason), skipGoSolo);
+    }
+
+    private static VmDecisionBuilder abortSync(
+            VmDecisionBuilder builder, Syncing state, RefusalReason reason, boolean skipGoSolo) {
         if (state.vm().diskLender().isPresent()) {
             return BorrowedDisks.abortMigration(builder, state, reason);
         }

@@ -5,6 +5,7 @@ import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
@@ -37,6 +38,9 @@ public final class VmRecovery {
 
     /** How long a replica must run before the VM's failure count is reset. */
     static final Duration STABLE_RUN_TIME = Duration.ofSeconds(60);
+
+    private static final RefusalReason DISK_FAILED =
+            RefusalReason.other("the VM's disk failed there");
 
     private VmRecovery() {}
 
@@ -117,7 +121,7 @@ public final class VmRecovery {
         // Back off eventually, or a VM that fails on every server would retry in a tight loop.
         return failure.retryElsewhere()
                         && builder.vm().consecutiveFailures() <= CONSECUTIVE_FAILURE_THRESHOLD
-                ? placeElsewhere(builder, replicaId, reason)
+                ? placeElsewhere(builder, replicaId, RefusalReason.other(reason))
                 : backOff(builder, replicaId);
     }
 
@@ -171,8 +175,20 @@ public final class VmRecovery {
     /** Kills a replica that is alive but unusable, so that the VM can restart. */
     static VmDecisionBuilder killForRestart(
             VmDecisionBuilder builder, ReplicaId replicaId, String reason, boolean useOtherServer) {
-        var context = builder.context();
         beginFailover(builder, replicaId, reason, false);
+        return kill(builder, replicaId, reason, useOtherServer);
+    }
+
+    /** Like {@link #killForRestart}, but the restart counts toward the health check's limit. */
+    static VmDecisionBuilder killHungGuest(
+            VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
+        beginFailover(builder, replicaId, reason, false, true);
+        return kill(builder, replicaId, reason, false);
+    }
+
+    private static VmDecisionBuilder kill(
+            VmDecisionBuilder builder, ReplicaId replicaId, String reason, boolean useOtherServer) {
+        var context = builder.context();
         return builder.addFailoverSteps(
                         List.of(new Step(context.at(), replicaId.server().value(), reason, -1)))
                 .addEvent(
@@ -214,7 +230,7 @@ public final class VmRecovery {
             return restartInPlaceIfPossible(builder, replicaId);
         }
         if (stopping.restartElsewhere()) {
-            return placeElsewhere(builder, replicaId, "the VM's disk failed there");
+            return placeElsewhere(builder, replicaId, DISK_FAILED);
         }
         return builder.vm().consecutiveFailures() <= 1
                 ? restartInPlaceIfPossible(builder, replicaId)
@@ -276,7 +292,7 @@ public final class VmRecovery {
                                                 .isEmpty())
                                 .isPresent();
         return useOtherServer
-                ? placeElsewhere(builder, lastReplicaId, refusal.reason())
+                ? placeElsewhere(builder, lastReplicaId, RefusalReason.other(refusal.reason()))
                 : restartInPlaceIfPossible(builder, lastReplicaId);
     }
 
@@ -300,7 +316,7 @@ public final class VmRecovery {
             return VmPlacement.placeOrStop(builder, List.of());
         }
         if (!ServerEligibility.hasUpToDateDisks(builder.vm(), lastReplicaId.server())) {
-            return placeElsewhere(builder, lastReplicaId, "the VM's disk failed there");
+            return placeElsewhere(builder, lastReplicaId, DISK_FAILED);
         }
         var reasonToLeave =
                 EvacuationPolicy.reasonToRestartElsewhere(
@@ -325,7 +341,7 @@ public final class VmRecovery {
     }
 
     private static VmDecisionBuilder placeElsewhere(
-            VmDecisionBuilder builder, ReplicaId lastReplicaId, String reason) {
+            VmDecisionBuilder builder, ReplicaId lastReplicaId, RefusalReason reason) {
         return VmPlacement.placeOrStop(
                 builder.addAction(
                         new VmAction.Release(lastReplicaId.server(), lastReplicaId.epoch())),
@@ -352,6 +368,15 @@ public final class VmRecovery {
     /** Begins a failover report, or continues the report of the failover in progress. */
     static void beginFailover(
             VmDecisionBuilder builder, ReplicaId replicaId, String cause, boolean needsFencing) {
+        beginFailover(builder, replicaId, cause, needsFencing, false);
+    }
+
+    private static void beginFailover(
+            VmDecisionBuilder builder,
+            ReplicaId replicaId,
+            String cause,
+            boolean needsFencing,
+            boolean byHealthCheck) {
         var activeFailover = builder.vm().failover().filter(failover -> !failover.isPlanned());
         if (activeFailover.isPresent() && !needsFencing) {
             builder.addFailoverStep(cause);
@@ -359,7 +384,8 @@ public final class VmRecovery {
         }
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
         builder.addEvent(
-                new VmEvent.FailoverBegan(builder.at(), number, cause, replicaId, needsFencing));
+                new VmEvent.FailoverBegan(
+                        builder.at(), number, cause, replicaId, needsFencing, byHealthCheck));
     }
 
     /**

@@ -237,12 +237,15 @@ public final class VmStateMachine {
                                                             + " MiB of memory"),
                                     new ReplicaId(state.name(), epoch, server, incarnation))
                             .build();
-            case VmInput.ReservationRefused(var server, var epoch, var reason)
-                    when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
+            case VmInput.ReservationRefused refusal
+                    when refusal.server().equals(state.candidate())
+                            && refusal.epoch().equals(nextEpoch) ->
                     VmPlacement.placeOrStop(
                                     new VmDecisionBuilder(context, state),
                                     ServerEligibility.withReportedRefusal(
-                                            state.refusals(), server, reason))
+                                            state.refusals(),
+                                            refusal.server(),
+                                            refusal.refusalReason()))
                             .build();
             // If the chosen server has become unavailable, try other servers instead of waiting for
             // its reply.

@@ -31,10 +31,7 @@ public final class CommonCpuFlags {
     public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> serverReports) {
         this.spec = spec;
         this.reportedCpus =
-                serverReports.stream()
-                        .flatMap(Optional::stream)
-                        .map(qemu -> CpuIdentity.parse(qemu.cpu()))
-                        .toList();
+                serverReports.stream().flatMap(Optional::stream).map(QemuInfo::cpu).toList();
         this.haveAllServersReported = reportedCpus.size() == serverReports.size();
     }
 

@@ -2,6 +2,7 @@ package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Kind;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
@@ -159,27 +160,31 @@ public final class EvacuationPolicy {
     }
 
     public static String departureReason(Vm vm, ReplicaId replica, ClusterView view) {
+        return reasonToLeave(vm, replica, view).text();
+    }
+
+    /** Like {@link #departureReason}, for a server that must then count as having refused. */
+    public static RefusalReason reasonToLeave(Vm vm, ReplicaId replica, ClusterView view) {
         var server = replica.server();
         if (vm.shouldMigrateFrom(server)) {
-            return "migration requested to server " + vm.migrationTarget().orElseThrow();
+            return RefusalReason.other(
+                    "migration requested to server " + vm.migrationTarget().orElseThrow());
         }
         return view.isInMaintenance(server)
-                ? maintenanceReason(server)
-                : view.worstUnhealthyComponent(server, vm.spec())
-                        .map(component ->
-                                "on server %s, %s"
-                                        .formatted(
-                                                server,
-                                                ServerExplanation.unhealthyReason(component)))
-                        .orElseGet(() -> "migrating away from server " + server);
+                ? RefusalReason.maintenance(server)
+                : RefusalReason.other(
+                        view.worstUnhealthyComponent(server, vm.spec())
+                                .map(component ->
+                                        "on server %s, %s"
+                                                .formatted(
+                                                        server,
+                                                        ServerExplanation.unhealthyReason(
+                                                                component)))
+                                .orElseGet(() -> "migrating away from server " + server));
     }
 
     public static String maintenanceReason(ReplicaId replica) {
-        return maintenanceReason(replica.server());
-    }
-
-    public static String maintenanceReason(ServerName server) {
-        return ServerExplanation.maintenanceReason(server);
+        return RefusalReason.maintenance(replica.server()).text();
     }
 
     /**
@@ -187,13 +192,14 @@ public final class EvacuationPolicy {
      * result is empty if the previous server is still suitable, or if no other server can host the
      * VM.
      */
-    public static Optional<String> reasonToRestartElsewhere(
+    public static Optional<RefusalReason> reasonToRestartElsewhere(
             Vm vm, ReplicaId lastReplicaId, ClusterView view) {
         var reason =
                 view.isInMaintenance(lastReplicaId.server())
-                        ? Optional.of(ServerExplanation.maintenanceReason(lastReplicaId.server()))
+                        ? Optional.of(RefusalReason.maintenance(lastReplicaId.server()))
                         : view.worstUnhealthyComponent(lastReplicaId.server(), vm.spec())
-                                .map(ServerExplanation::unhealthyReason);
+                                .map(ServerExplanation::unhealthyReason)
+                                .map(RefusalReason::other);
         return reason.filter(_ -> findRestartTarget(vm, lastReplicaId, view).isPresent());
     }
 

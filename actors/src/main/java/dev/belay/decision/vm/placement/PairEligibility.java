@@ -5,6 +5,7 @@ import dev.belay.decision.Component.Kind;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.QemuVersions;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
@@ -122,8 +123,8 @@ public final class PairEligibility {
                                 vm,
                                 neededMiB,
                                 isAdoptedVmWithSoleMirrorCandidate(vm, purpose, view)
-                                        ? target.withMissingPrerequisites(
-                                                Map.of(vm.spec().name(), ""))
+                                        ? target.withStartReports(
+                                                Map.of(vm.spec().name(), StartReport.PASSED))
                                         : target,
                                 priorRefusals))
                 .or(() -> compatibilityRefusal(vm.spec(), purpose, source, target))
@@ -266,9 +267,10 @@ public final class PairEligibility {
             return spec.hardware()
                     .cpu()
                     .filter(_ ->
-                            !CpuIdentity.parse(sourceQemu.cpu())
+                            !sourceQemu
+                                    .cpu()
                                     .hostFeatureHash()
-                                    .equals(CpuIdentity.parse(targetQemu.cpu()).hostFeatureHash()))
+                                    .equals(targetQemu.cpu().hostFeatureHash()))
                     .map(_ ->
                             "has different CPU features than %s, and the VM uses the host's CPU (choose a named CPU model in libvirt)"
                                     .formatted(source.name()));
@@ -296,8 +298,7 @@ public final class PairEligibility {
                                             ? "a VM cannot migrate to an older version"
                                             : "the versions must match"));
         }
-        var model =
-                spec.hardware().cpu().orElseGet(() -> CpuIdentity.parse(sourceQemu.cpu()).model());
+        var model = spec.hardware().cpu().orElseGet(() -> sourceQemu.cpu().model());
         if (!QemuVersions.canMigrate(sourceQemu.version(), targetQemu.version(), model)) {
             return Optional.of(
                     "has QEMU %s but %s has %s, and CPU model %s may differ between them (stop and start the VM instead)"
@@ -323,8 +324,8 @@ public final class PairEligibility {
                                     sourceQemu.accelerator()));
         }
         // The guest detects CPU features only at boot, so they must not change while it runs.
-        var sourceCpu = CpuIdentity.parse(sourceQemu.cpu());
-        var nativeTargetCpu = CpuIdentity.parse(targetQemu.cpu());
+        var sourceCpu = sourceQemu.cpu();
+        var nativeTargetCpu = targetQemu.cpu();
         var targetCpu =
                 isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
         return spec.hardware()
@@ -372,7 +373,6 @@ public final class PairEligibility {
     }
 
     private static CpuIdentity cpuOf(ServerView server) {
-        return CpuIdentity.parse(
-                server.qemu().map(QemuInfo::cpu).orElse(CpuIdentity.DEFAULT_MODEL));
+        return server.qemu().map(QemuInfo::cpu).orElse(CpuIdentity.UNKNOWN);
     }
 }

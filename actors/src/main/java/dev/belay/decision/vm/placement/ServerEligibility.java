@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
@@ -149,8 +150,8 @@ public final class ServerEligibility {
             return priorRefusal;
         }
         return ineligibilityReason(vm.spec().placement(), memoryMiB, server)
-                .or(() -> terminatingReplicaObstacle(vm, server))
-                .or(() -> StartReadiness.obstacle(vm.spec(), server))
+                .or(() -> terminatingReplicaObstacle(vm, server).map(RefusalReason::other))
+                .or(() -> StartReadiness.obstacle(vm.spec(), server).map(RefusalReason::other))
                 .map(reason -> new PlacementRefusal(server.name(), reason, false));
     }
 
@@ -168,30 +169,31 @@ public final class ServerEligibility {
                         "the VM's previous instance is still stopping. If this persists, run belay doctor on that server");
     }
 
-    static Optional<String> ineligibilityReason(
+    static Optional<RefusalReason> ineligibilityReason(
             Placement placement, int memoryMiB, ServerView server) {
         if (!placement.allows(server.name())) {
-            return Optional.of("excluded by placement.only");
+            return Optional.of(RefusalReason.other("excluded by placement.only"));
         }
         if (!server.live()) {
-            return Optional.of("fenced and has not rejoined");
+            return Optional.of(RefusalReason.other("fenced and has not rejoined"));
         }
         if (!server.acceptsWork()) {
             return Optional.of(
-                    server.fencingSuspended()
-                            ? "not responding, and fencing is suspended because most servers are unreachable"
-                            : "not responding");
+                    RefusalReason.other(
+                            server.fencingSuspended()
+                                    ? "not responding, and fencing is suspended because most servers are unreachable"
+                                    : "not responding"));
         }
         if (server.maintenance().isPresent()) {
-            return Optional.of(ServerExplanation.maintenanceReason(server.name()));
+            return Optional.of(RefusalReason.maintenance(server.name()));
         }
         if (server.quarantined()) {
-            return Optional.of(ServerExplanation.quarantineReason(server.name()));
+            return Optional.of(
+                    RefusalReason.other(ServerExplanation.quarantineReason(server.name())));
         }
         if (server.freeMiB() < memoryMiB) {
             return Optional.of(
-                    "only %d MiB of %d MiB free, %d MiB needed"
-                            .formatted(server.freeMiB(), server.memoryMiB(), memoryMiB));
+                    RefusalReason.lackOfMemory(server.freeMiB(), server.memoryMiB(), memoryMiB));
         }
         return Optional.empty();
     }
@@ -200,13 +202,14 @@ public final class ServerEligibility {
      * Returns why the candidate has become unavailable, in which case a pending reservation request
      * should be abandoned.
      */
-    public static Optional<String> unavailabilityReason(ServerName candidate, ClusterView view) {
+    public static Optional<RefusalReason> unavailabilityReason(
+            ServerName candidate, ClusterView view) {
         var server = view.server(candidate).filter(ServerView::acceptsWork);
         if (server.isEmpty()) {
-            return Optional.of("not responding");
+            return Optional.of(RefusalReason.other("not responding"));
         }
         return view.isInMaintenance(candidate)
-                ? Optional.of(ServerExplanation.maintenanceReason(candidate))
+                ? Optional.of(RefusalReason.maintenance(candidate))
                 : Optional.empty();
     }
 
@@ -221,7 +224,7 @@ public final class ServerEligibility {
      * next attempt.
      */
     public static List<PlacementRefusal> withReportedRefusal(
-            List<PlacementRefusal> refusals, ServerName server, String reason) {
+            List<PlacementRefusal> refusals, ServerName server, RefusalReason reason) {
         var result = new ArrayList<>(refusalsReportedByServers(refusals));
         result.removeIf(refusal -> refusal.server().equals(server));
         result.add(new PlacementRefusal(server, reason, true));
@@ -277,6 +280,7 @@ public final class ServerEligibility {
                         spec.placement(),
                         alreadyUsesMemoryOnServer ? 0 : spec.memoryMiB(),
                         server.withoutQuarantine())
+                .map(RefusalReason::text)
                 .filter(_ -> state.vm().shouldRun());
     }
 }

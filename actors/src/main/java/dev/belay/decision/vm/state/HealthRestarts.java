@@ -5,9 +5,11 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.HealthCheck;
+import dev.belay.model.spec.HealthVerdict;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** The conditions for restarting a VM whose {@link HealthCheck} has failed. */
@@ -53,8 +55,8 @@ public final class HealthRestarts {
     }
 
     public static boolean shouldRestart(
-            VmState.Present state, String problem, ClusterView view, Instant now) {
-        return asksForRestart(state.vm(), problem)
+            VmState.Present state, Optional<HealthVerdict> verdict, ClusterView view, Instant now) {
+        return asksForRestart(state.vm(), verdict)
                 && confirmsRecordedHang(state.vm(), now)
                 && !isLimitReached(state.vm(), now)
                 && view.disarmPeriod().isEmpty()
@@ -63,17 +65,17 @@ public final class HealthRestarts {
 
     private static boolean confirmsRecordedHang(Vm vm, Instant now) {
         return vm.problem()
-                .filter(recorded -> asksForRestart(vm, recorded.description()))
+                .filter(recorded -> asksForRestart(vm, recorded.verdict()))
                 // The previous coordinator's clock may have been ahead.
                 .map(recorded -> Duration.between(recorded.since(), now).abs())
                 .filter(age -> age.compareTo(CONFIRMATION_DELAY) >= 0)
                 .isPresent();
     }
 
-    private static boolean asksForRestart(Vm vm, String problem) {
+    private static boolean asksForRestart(Vm vm, Optional<HealthVerdict> verdict) {
         return vm.spec()
                 .healthCheck()
-                .filter(check -> check.restart() && check.isHang(problem))
+                .filter(check -> check.restart() && verdict.filter(check::isHang).isPresent())
                 .isPresent();
     }
 
@@ -89,12 +91,11 @@ public final class HealthRestarts {
 
     public static Stream<Failover> restartsSince(Vm vm, Instant start) {
         return vm.failoverReports().stream()
-                .filter(report ->
-                        HealthCheck.isFailure(report.cause()) && report.startedAt().isAfter(start));
+                .filter(report -> report.byHealthCheck() && report.startedAt().isAfter(start));
     }
 
     public static boolean isFailing(Vm vm) {
-        return vm.problem().map(Vm.Problem::description).filter(HealthCheck::isFailure).isPresent();
+        return vm.problem().flatMap(Vm.Problem::verdict).isPresent();
     }
 
     /**
@@ -102,7 +103,7 @@ public final class HealthRestarts {
      * otherwise nothing.
      */
     public static String limitNotice(Vm vm, Vm.Problem problem) {
-        return asksForRestart(vm, problem.description()) && isLimitReached(vm, problem.since())
+        return asksForRestart(vm, problem.verdict()) && isLimitReached(vm, problem.since())
                 ? "It is not restarted, because it has reached maxRestarts for these 24 hours. "
                 : "";
     }

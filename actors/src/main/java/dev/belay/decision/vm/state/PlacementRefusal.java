@@ -1,7 +1,8 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.RefusalReason;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.WireName;
 
 /**
@@ -14,17 +15,24 @@ import dev.belay.model.WireName;
 public record PlacementRefusal(
         ServerName server,
         @WireName("why") String reason,
-        @WireName("asked") boolean reportedByServer) {
-    /** In refusals stored by releases up to 0.2.0, the reason may begin with this text. */
-    private static final String LEGACY_MAINTENANCE_PREFIX = "it is in maintenance and";
+        @WireName("asked") boolean reportedByServer,
+        @Since(5) RefusalReason.Kind kind) {
+
+    public PlacementRefusal(ServerName server, RefusalReason reason, boolean reportedByServer) {
+        this(server, reason.text(), reportedByServer, reason.kind());
+    }
+
+    /** Creates a refusal that is due to neither maintenance mode nor memory. */
+    public PlacementRefusal(ServerName server, String reason, boolean reportedByServer) {
+        this(server, RefusalReason.other(reason), reportedByServer);
+    }
 
     public boolean isForMaintenance() {
-        return reason.equals(ServerExplanation.maintenanceReason(server))
-                || reason.startsWith(LEGACY_MAINTENANCE_PREFIX);
+        return kind == RefusalReason.Kind.MAINTENANCE;
     }
 
     public boolean lacksMemory() {
-        return reason.matches("only -?\\d+ MiB of \\d+ MiB free.*");
+        return kind == RefusalReason.Kind.MEMORY;
     }
 
     /** Returns the text that is displayed to users after the server's name. */

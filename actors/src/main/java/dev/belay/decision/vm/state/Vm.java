@@ -13,6 +13,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.Since;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.HealthVerdict;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
@@ -174,8 +175,19 @@ public record Vm(
         }
     }
 
-    /** The VM's current problem or the cause of its last failure, kept until the VM recovers. */
-    public record Problem(Instant since, @WireName("what") String description) {}
+    /**
+     * The VM's current problem or the cause of its last failure, kept until the VM recovers.
+     *
+     * @param verdict present if the problem is a failed health check
+     */
+    public record Problem(
+            Instant since,
+            @WireName("what") String description,
+            @Since(5) Optional<HealthVerdict> verdict) {
+        public Problem(Instant since, String description) {
+            this(since, description, Optional.empty());
+        }
+    }
 
     /**
      * The results of the recent attempts to pair the VM with a secondary or mirror on another

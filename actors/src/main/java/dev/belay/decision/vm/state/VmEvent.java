@@ -5,6 +5,7 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
@@ -14,8 +15,10 @@ import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.HealthVerdict;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
@@ -204,8 +207,22 @@ public sealed interface VmEvent extends JournalEvent {
             ReplicaId primary,
             ReplicaId secondary,
             @WireName("why") String reason,
-            @WireName("plain") boolean skipGoSolo)
-            implements VmEvent {}
+            @WireName("plain") boolean skipGoSolo,
+            @Since(5) RefusalReason.Kind kind)
+            implements VmEvent {
+        public PairAborted(
+                Instant at,
+                ReplicaId primary,
+                ReplicaId secondary,
+                RefusalReason reason,
+                boolean skipGoSolo) {
+            this(at, primary, secondary, reason.text(), skipGoSolo, reason.kind());
+        }
+
+        PlacementRefusal refusal() {
+            return new PlacementRefusal(secondary.server(), reason, true, kind);
+        }
+    }
 
     /**
      * The mirror's disk copy is up to date. From now on, a write is acknowledged only after it has
@@ -313,12 +330,14 @@ public sealed interface VmEvent extends JournalEvent {
      * full.
      *
      * @param description the text that is displayed to users after the VM's name
+     * @param verdict present if the problem is a failed health check
      */
     @WireName("TroubleBegan")
     record ProblemBegan(
             Instant at,
             @WireName("right") ReplicaId replicaId,
-            @WireName("what") String description)
+            @WireName("what") String description,
+            @Since(5) Optional<HealthVerdict> verdict)
             implements VmEvent {}
 
     @WireName("TroubleEnded")
@@ -339,8 +358,14 @@ public sealed interface VmEvent extends JournalEvent {
             int number,
             String cause,
             @WireName("lost") ReplicaId lostReplica,
-            @WireName("fencing") boolean needsFencing)
-            implements VmEvent {}
+            @WireName("fencing") boolean needsFencing,
+            @Since(5) boolean byHealthCheck)
+            implements VmEvent {
+        public FailoverBegan(
+                Instant at, int number, String cause, ReplicaId lostReplica, boolean needsFencing) {
+            this(at, number, cause, lostReplica, needsFencing, false);
+        }
+    }
 
     record FailoverAdvanced(Instant at, List<Step> steps) implements VmEvent {
         public FailoverAdvanced {

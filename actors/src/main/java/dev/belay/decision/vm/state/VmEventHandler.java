@@ -204,8 +204,10 @@ public final class VmEventHandler {
                             state,
                             vm.withDesiredState(DesiredState.STOPPED, vm.deleting())
                                     .withProblem(Optional.of(new Problem(at, POWERED_OFF_REASON))));
-            case VmEvent.ProblemBegan(var at, _, var description) ->
-                    withVm(state, vm.withProblem(Optional.of(new Problem(at, description))));
+            case VmEvent.ProblemBegan(var at, _, var description, var verdict) ->
+                    withVm(
+                            state,
+                            vm.withProblem(Optional.of(new Problem(at, description, verdict))));
             case VmEvent.ProblemEnded _ -> withVm(state, vm.withProblem(Optional.empty()));
             case VmEvent.BackOffBegan(_, var last, var delay) -> new BackingOff(vm, last, delay);
             case VmEvent.VmStabilized(_, var epoch) ->
@@ -222,12 +224,14 @@ public final class VmEventHandler {
                             var failoverNumber,
                             var cause,
                             var lostReplica,
-                            var requiresFencing) -> {
+                            var requiresFencing,
+                            var byHealthCheck) -> {
                 var failover =
                         vm.failover()
                                 .map(existing ->
                                         existing.isPlanned()
-                                                ? existing.asUnplanned(failoverNumber, cause)
+                                                ? existing.asUnplanned(
+                                                        failoverNumber, cause, byHealthCheck)
                                                 : existing)
                                 .orElseGet(() ->
                                         new Failover(
@@ -237,7 +241,8 @@ public final class VmEventHandler {
                                                 Optional.empty(),
                                                 at,
                                                 Optional.empty(),
-                                                List.of()));
+                                                List.of(),
+                                                byHealthCheck));
                 var updatedVm =
                         recordPossibleWrites(state, requiresFencing, lostReplica)
                                 .withFailover(failover);
@@ -368,25 +373,24 @@ public final class VmEventHandler {
                                     ? vm.withoutMirror()
                                     : vm.withoutMirror().withTerminatingReplica(mirror));
             // The secondary has the only up-to-date disks, so it must not be terminated.
-            case VmEvent.PairAborted(_, var primary, var secondary, var reason, _)
-                    when hasEpoch(vm.diskLender(), secondary.epoch()) ->
+            case VmEvent.PairAborted aborted
+                    when hasEpoch(vm.diskLender(), aborted.secondary().epoch()) ->
                     new Running(
                             vm.withPairingAttempts(
                                     vm.pairingAttempts().failures() + 1,
-                                    List.of(
-                                            new PlacementRefusal(
-                                                    secondary.server(), reason, true))),
-                            primary);
-            case VmEvent.PairAborted(_, var primary, var secondary, var reason, var skipGoSolo) -> {
+                                    List.of(aborted.refusal())),
+                            aborted.primary());
+            case VmEvent.PairAborted aborted -> {
+                var secondary = aborted.secondary();
                 var refusals = new ArrayList<>(vm.pairingAttempts().refusals());
                 refusals.removeIf(refusal -> refusal.server().equals(secondary.server()));
-                refusals.add(new PlacementRefusal(secondary.server(), reason, true));
+                refusals.add(aborted.refusal());
                 var updatedVm =
                         vm.withTerminatingReplica(secondary)
                                 .withPairingAttempts(vm.pairingAttempts().failures() + 1, refusals);
-                yield skipGoSolo
-                        ? new Running(updatedVm, primary)
-                        : new GoingSolo(updatedVm, primary, secondary);
+                yield aborted.skipGoSolo()
+                        ? new Running(updatedVm, aborted.primary())
+                        : new GoingSolo(updatedVm, aborted.primary(), secondary);
             }
             case VmEvent.SoloGranted(_, var winner, var loser, _) ->
                     new GoingSolo(

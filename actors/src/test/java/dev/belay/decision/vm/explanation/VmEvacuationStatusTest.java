@@ -22,8 +22,8 @@ import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Failover;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
-import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerState.Reservation;
 import dev.belay.decision.server.ServerStateMachineTest;
@@ -164,10 +164,7 @@ class VmEvacuationStatusTest {
 
     @Test
     void vmSyncingToThirdServerIsNotListedAsUnprotected() {
-        var refusals =
-                List.of(
-                        new PlacementRefusal(
-                                ALPHA, ServerExplanation.maintenanceReason(ALPHA), true));
+        var refusals = List.of(new PlacementRefusal(ALPHA, RefusalReason.maintenance(ALPHA), true));
         var vm = lockstepVm().withGrantedEpoch(EPOCH_8).withPairingAttempts(0, refusals);
         var secondaryOnGamma = replicaId(EPOCH_8, GAMMA, INCARNATION_1);
 

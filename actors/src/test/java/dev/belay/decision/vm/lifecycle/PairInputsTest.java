@@ -28,6 +28,7 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
@@ -162,12 +163,17 @@ class PairInputsTest {
 
         @Test
         void ignoresRefusalFromOtherServerOrEpoch() {
-            assertIgnored(PAIRING, new VmInput.ReservationRefused(GAMMA, EPOCH_8, "full"));
-            assertIgnored(PAIRING, new VmInput.ReservationRefused(BETA, EPOCH_7, "full"));
+            assertIgnored(
+                    PAIRING,
+                    new VmInput.ReservationRefused(GAMMA, EPOCH_8, RefusalReason.other("full")));
+            assertIgnored(
+                    PAIRING,
+                    new VmInput.ReservationRefused(BETA, EPOCH_7, RefusalReason.other("full")));
             assertThat(
                             assertAccepted(
                                             PAIRING,
-                                            new VmInput.ReservationRefused(BETA, EPOCH_8, "full"))
+                                            new VmInput.ReservationRefused(
+                                                    BETA, EPOCH_8, RefusalReason.other("full")))
                                     .events())
                     .containsExactly(
                             new VmEvent.NoPeerFound(

@@ -4,8 +4,10 @@ import static dev.belay.decision.Samples.applyEvents;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -40,6 +42,7 @@ public final class VmDecisionInvariants {
             var previousEpoch = VmStateMachine.lastEpoch(state);
             var previousState = state;
             state = VmEventHandler.apply(state, event);
+            assertRefusalKindsMatchTexts(state);
             switch (event) {
                 case VmEvent.StartGranted(_, var replicaId) -> {
                     var upToDate = upToDateServers(previousState);
@@ -78,7 +81,7 @@ public final class VmDecisionInvariants {
                     assertThat(upToDateServers(state)).isEqualTo(upToDateServers(previousState));
                     activeReplicaId = Optional.empty();
                 }
-                case VmEvent.FailoverBegan(_, _, _, var lostReplica, var needsFencing)
+                case VmEvent.FailoverBegan(_, _, _, var lostReplica, var needsFencing, _)
                         when needsFencing
                                 && (previousState instanceof VmState.Starting
                                         || previousState instanceof VmState.Stopping) ->
@@ -352,5 +355,30 @@ public final class VmDecisionInvariants {
             case VmInput.ReplicaStartFailed(var failed, _, _, _) -> failed.equals(replicaId);
             default -> false;
         };
+    }
+
+    /** During an update, a kind that Belay 0.4.0 would not infer from the text cannot be stored. */
+    private static void assertRefusalKindsMatchTexts(VmState state) {
+        List<PlacementRefusal> refusals =
+                switch (state) {
+                    case VmState.Waiting waiting -> waiting.refusals();
+                    case VmState.Placing placing -> placing.refusals();
+                    case VmState.Pairing pairing -> pairing.refusals();
+                    case VmState.Present other -> other.vm().pairingAttempts().refusals();
+                    default -> List.of();
+                };
+        for (var refusal : refusals) {
+            assertThat(refusal.kind())
+                    .as(refusal.reason())
+                    .isEqualTo(
+                            refusal.reason()
+                                            .equals(
+                                                    RefusalReason.maintenance(refusal.server())
+                                                            .text())
+                                    ? RefusalReason.Kind.MAINTENANCE
+                                    : refusal.reason().matches("only -?\\d+ MiB of .*")
+                                            ? RefusalReason.Kind.MEMORY
+                                            : RefusalReason.Kind.OTHER);
+        }
     }
 }

@@ -27,6 +27,7 @@ import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.OnPowerOff;
 import dev.belay.model.spec.ShutdownPolicy;
 import java.util.List;
@@ -147,7 +148,8 @@ class VmGuestTest {
 
     @Nested
     class WhenGuestIsUnhealthy {
-        private static final Optional<String> PROBLEM = Optional.of("disk 'data' is full");
+        private static final Optional<GuestProblem> PROBLEM =
+                Optional.of(GuestProblem.of("disk 'data' is full"));
 
         @Test
         void recordsProblemOnceAndClearsItOnRecovery() {
@@ -193,7 +195,7 @@ class VmGuestTest {
                     stateAfter(
                             stopping,
                             new VmInput.GuestHealthReported(
-                                    ALPHA_REPLICA, Optional.of(killReason)));
+                                    ALPHA_REPLICA, Optional.of(GuestProblem.of(killReason))));
             var decision =
                     assertAccepted(
                             withProblem,

@@ -22,6 +22,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
@@ -35,7 +36,7 @@ class VmHungGuestTest {
     private static final HealthCheck CHECK =
             new HealthCheck(
                     HealthCheck.Type.TCP, Optional.of(80), Optional.empty(), 20, 60, true, 2);
-    private static final String HANG = CHECK.describeHang("silent");
+    private static final GuestProblem HANG = CHECK.hang("silent");
     private static final Vm VM =
             Vm.create(
                             Samples.vmWithMirroredDisk()
@@ -57,12 +58,13 @@ class VmHungGuestTest {
     private static final VmAction KILL = new VmAction.StopReplica(ALPHA_REPLICA, true);
 
     /** Sends the same report twice, as the coordinator's polling does. */
-    private static boolean restarts(VmState state, VmDecisionContext context, String problem) {
+    private static boolean restarts(
+            VmState state, VmDecisionContext context, GuestProblem problem) {
         return restartsAfter(Duration.ofSeconds(2), state, context, problem);
     }
 
     private static boolean restartsAfter(
-            Duration delay, VmState state, VmDecisionContext context, String problem) {
+            Duration delay, VmState state, VmDecisionContext context, GuestProblem problem) {
         var input = new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(problem));
         var first =
                 (Decision.Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
@@ -77,11 +79,29 @@ class VmHungGuestTest {
         return accepted.actions().contains(KILL);
     }
 
-    private static VmEvent failover(String cause) {
+    private static VmEvent failover(boolean byHealthCheck) {
         return new VmEvent.FailoverEnded(
                 NOW,
                 new Failover(
-                        1, cause, ALPHA, Optional.of(ALPHA), NOW, Optional.of(NOW), List.of()));
+                        1,
+                        "a cause",
+                        ALPHA,
+                        Optional.of(ALPHA),
+                        NOW,
+                        Optional.of(NOW),
+                        List.of(),
+                        byHealthCheck));
+    }
+
+    private static HealthCheck earlierCheck(int port, int timeoutSeconds) {
+        return new HealthCheck(
+                HealthCheck.Type.TCP,
+                Optional.of(port),
+                Optional.empty(),
+                timeoutSeconds,
+                60,
+                true,
+                2);
     }
 
     private static VmState syncing(PairPurpose purpose) {
@@ -136,9 +156,11 @@ class VmHungGuestTest {
 
     @Test
     void ignoresDoubtsAndVerdictsOfAnEarlierCheck() {
-        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, CHECK.describeDoubt("silent"))).isFalse();
-        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("80", "8080"))).isFalse();
-        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, HANG.replace("20 s", "15 s"))).isFalse();
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, CHECK.doubt("silent"))).isFalse();
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, earlierCheck(8080, 20).hang("silent")))
+                .isFalse();
+        assertThat(restarts(RUNNING, BOTH_SERVERS_UP, earlierCheck(80, 15).hang("silent")))
+                .isFalse();
     }
 
     @Test
@@ -148,14 +170,14 @@ class VmHungGuestTest {
 
     @Test
     void otherFailoversDoNotResetTheLimit() {
-        var state = Samples.applyEvents(RUNNING, List.of(failover(HANG), failover(HANG)));
-        state = Samples.applyEvents(state, Collections.nCopies(20, failover("QEMU crashed")));
+        var state = Samples.applyEvents(RUNNING, List.of(failover(true), failover(true)));
+        state = Samples.applyEvents(state, Collections.nCopies(20, failover(false)));
         assertThat(restarts(state, BOTH_SERVERS_UP, HANG)).isFalse();
     }
 
     @Test
     void limitAppliesFor24Hours() {
-        var restart = failover(HANG);
+        var restart = failover(true);
         var twice = Samples.applyEvents(RUNNING, List.of(restart, restart));
         assertThat(restarts(Samples.applyEvents(RUNNING, List.of(restart)), BOTH_SERVERS_UP, HANG))
                 .isTrue();

@@ -29,10 +29,12 @@ import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
@@ -181,16 +183,18 @@ class VmMirrorTest {
          */
         @Test
         void abortsSyncWhenReservationIsRefusedLate() {
-            var refusal = new VmInput.ReservationRefused(BETA, EPOCH_8, "full");
+            var refusal =
+                    new VmInput.ReservationRefused(BETA, EPOCH_8, RefusalReason.other("full"));
             assertThat(stateAfter(SYNCING, refusal)).isInstanceOf(VmState.GoingSolo.class);
             assertIgnored(
                     SYNCING,
                     BOTH_SERVERS_UP,
-                    new VmInput.ReservationRefused(ALPHA, EPOCH_8, "full"));
+                    new VmInput.ReservationRefused(ALPHA, EPOCH_8, RefusalReason.other("full")));
             assertIgnored(
                     SYNCING,
                     BOTH_SERVERS_UP,
-                    new VmInput.ReservationRefused(BETA, EPOCH_8.next(), "full"));
+                    new VmInput.ReservationRefused(
+                            BETA, EPOCH_8.next(), RefusalReason.other("full")));
         }
 
         @Test
@@ -214,7 +218,12 @@ class VmMirrorTest {
         @Test
         void qemuVersionsNeedNotMatch() {
             var failedSelfTestQemu =
-                    new QemuInfo("9.2.0", "pc", "tcg", "max", Optional.of("self-test failed"));
+                    new QemuInfo(
+                            "9.2.0",
+                            "pc",
+                            "tcg",
+                            CpuIdentity.ofModel("max"),
+                            Optional.of("self-test failed"));
             for (var qemu : List.of(Samples.OLDER_QEMU, failedSelfTestQemu)) {
                 for (var context :
                         List.of(

@@ -24,6 +24,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -202,7 +203,8 @@ class VmPlacementTest {
                         stateAfter(
                                 placing,
                                 BOTH_SERVERS_UP,
-                                new VmInput.ReservationRefused(BETA, EPOCH_8, "full")))
+                                new VmInput.ReservationRefused(
+                                        BETA, EPOCH_8, RefusalReason.other("full"))))
                 .isInstanceOfSatisfying(
                         Waiting.class,
                         waiting ->

@@ -29,6 +29,7 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -139,7 +140,11 @@ class VmStateMachineTest {
         void triesNextServerAfterRefusal() {
             var refusals = List.of(new PlacementRefusal(ALPHA, "full", true));
 
-            assertThat(decide(placing, new VmInput.ReservationRefused(ALPHA, EPOCH_8, "full")))
+            assertThat(
+                            decide(
+                                    placing,
+                                    new VmInput.ReservationRefused(
+                                            ALPHA, EPOCH_8, RefusalReason.other("full"))))
                     .isEqualTo(
                             accepted(
                                     List.of(new VmEvent.PlacementTried(NOW, BETA, refusals)),

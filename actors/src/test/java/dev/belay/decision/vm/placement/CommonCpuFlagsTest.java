@@ -2,6 +2,7 @@ package dev.belay.decision.vm.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.GuestOs;
@@ -23,7 +24,9 @@ class CommonCpuFlagsTest {
     private static final Optional<QemuInfo> AMD = serverWithCpu("AuthenticAMD", "ssbd ibpb");
 
     private static Optional<QemuInfo> serverWithCpu(String vendor, String flags) {
-        var cpu = "default; vendor %s; flags %s hv-ipi hv-stimer".formatted(vendor, flags);
+        var cpu =
+                new CpuIdentity("default", vendor, List.of(), 0)
+                        .withCapabilities(List.of((flags + " hv-ipi hv-stimer").split(" ")), false);
         return Optional.of(new QemuInfo("11.1.4", "pc", "kvm", cpu, Optional.empty()));
     }
 

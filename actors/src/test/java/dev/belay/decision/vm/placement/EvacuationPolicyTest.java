@@ -28,6 +28,7 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.Failover;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
@@ -409,17 +410,11 @@ class EvacuationPolicyTest {
                         .as(otherReason)
                         .isEmpty();
             }
-            for (var maintenanceReason :
-                    List.of(
-                            EvacuationPolicy.maintenanceReason(BETA),
-                            "server beta is in maintenance",
-                            "it is in maintenance and gets no VMs until you say so: belay server activate beta")) {
-                var refusals = List.of(new PlacementRefusal(BETA, maintenanceReason, true));
-                var state =
-                        new Running(lockstepVm().withPairingAttempts(1, refusals), ALPHA_REPLICA);
-                assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state)))
-                        .containsExactly(WEB);
-            }
+            var refusals =
+                    List.of(new PlacementRefusal(BETA, RefusalReason.maintenance(BETA), true));
+            var state = new Running(lockstepVm().withPairingAttempts(1, refusals), ALPHA_REPLICA);
+            assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state)))
+                    .containsExactly(WEB);
         }
 
         @Test

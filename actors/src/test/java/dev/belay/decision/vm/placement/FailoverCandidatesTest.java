@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Samples;
+import dev.belay.decision.StartReport;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView.ServerView;
@@ -68,7 +69,7 @@ class FailoverCandidatesTest {
                     Optional.empty(),
                     Optional.of(QEMU),
                     List.of(),
-                    Map.of(WEB, "This server has no bridge 'br7'."));
+                    Map.of(WEB, StartReport.blockedBy("This server has no bridge 'br7'.")));
 
     private static List<VmName> vmsThatCouldFailOverTo(
             dev.belay.model.ServerName server, Present... vms) {

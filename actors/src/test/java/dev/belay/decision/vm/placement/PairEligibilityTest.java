@@ -18,6 +18,7 @@ import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -90,16 +91,20 @@ class PairEligibilityTest {
                 Optional.of(reason));
     }
 
-    private static QemuInfo qemuWith(String machine, String accelerator, String cpu) {
+    private static QemuInfo qemuWith(String machine, String accelerator, CpuIdentity cpu) {
         return new QemuInfo(QEMU.version(), machine, accelerator, cpu, Optional.empty());
     }
 
-    private static ServerView serverWithCpu(ServerName name, String details) {
-        return upServer(
-                name,
-                INCARNATION_1,
-                8192,
-                qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
+    private static ServerView serverWithCpu(
+            ServerName name, long tscKhz, boolean scalesTsc, String... flags) {
+        var cpu =
+                new CpuIdentity("default", "GenuineIntel", List.of(), tscKhz)
+                        .withCapabilities(List.of(flags), scalesTsc);
+        return upServer(name, INCARNATION_1, 8192, qemuWith("pc", "kvm", cpu));
+    }
+
+    private static ServerView serverWithFlags(ServerName name, String... flags) {
+        return serverWithCpu(name, 0, false, flags);
     }
 
     @Test
@@ -124,9 +129,9 @@ class PairEligibilityTest {
     @Test
     void tscScalingAllowsMigrationButLockstepNeedsEqualTscRates() {
         var spec = VmSpec.of(new VmName("web"), 64);
-        var withSlowerTsc = serverWithCpu(ALPHA, "TSC 2100000 kHz");
-        var withScaling = serverWithCpu(BETA, "TSC 2400000 kHz; TSC scaling");
-        var withoutScaling = serverWithCpu(new ServerName("gamma"), "TSC 2400000 kHz");
+        var withSlowerTsc = serverWithCpu(ALPHA, 2100000, false);
+        var withScaling = serverWithCpu(BETA, 2400000, true);
+        var withoutScaling = serverWithCpu(new ServerName("gamma"), 2400000, false);
         var migration = PairPurpose.MIGRATION;
 
         assertThat(
@@ -167,21 +172,21 @@ class PairEligibilityTest {
                         .withHardware(
                                 Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(
                                         List.of("pcid", "ssbd")));
-        var source = serverWithCpu(ALPHA, "flags pcid ssbd md-clear");
+        var source = serverWithFlags(ALPHA, "pcid", "ssbd", "md-clear");
 
         assertThat(
                         PairEligibility.compatibilityRefusal(
                                 spec,
                                 PairPurpose.MIGRATION,
                                 source,
-                                serverWithCpu(BETA, "flags pcid ssbd")))
+                                serverWithFlags(BETA, "pcid", "ssbd")))
                 .isEmpty();
         assertThat(
                         PairEligibility.compatibilityRefusal(
                                         spec,
                                         PairPurpose.MIGRATION,
                                         source,
-                                        serverWithCpu(BETA, "flags pcid"))
+                                        serverWithFlags(BETA, "pcid"))
                                 .toString())
                 .contains("flags ssbd");
     }
@@ -203,19 +208,34 @@ class PairEligibilityTest {
                         ALPHA,
                         INCARNATION_2,
                         8192,
-                        new QemuInfo("11.1.3", "pc", "kvm", "host", Optional.empty()));
+                        new QemuInfo(
+                                "11.1.3",
+                                "pc",
+                                "kvm",
+                                CpuIdentity.ofModel("host"),
+                                Optional.empty()));
         var patchUpgrade =
                 upServer(
                         BETA,
                         INCARNATION_1,
                         8192,
-                        new QemuInfo("11.1.4", "pc", "kvm", "host", Optional.empty()));
+                        new QemuInfo(
+                                "11.1.4",
+                                "pc",
+                                "kvm",
+                                CpuIdentity.ofModel("host"),
+                                Optional.empty()));
         var minorUpgrade =
                 upServer(
                         BETA,
                         INCARNATION_1,
                         8192,
-                        new QemuInfo("11.2.0", "pc", "kvm", "host", Optional.empty()));
+                        new QemuInfo(
+                                "11.2.0",
+                                "pc",
+                                "kvm",
+                                CpuIdentity.ofModel("host"),
+                                Optional.empty()));
 
         assertThat(
                         PairEligibility.compatibilityRefusal(
@@ -341,8 +361,10 @@ class PairEligibilityTest {
      */
     @Test
     void rejectsDifferentHostCpu() {
-        var alphaQemu = qemuWith(QEMU.machine(), "kvm", "host (AMD EPYC 9354)");
-        var betaQemu = qemuWith(QEMU.machine(), "kvm", "host (Intel Xeon Gold 6130)");
+        var alphaQemu =
+                qemuWith(QEMU.machine(), "kvm", CpuIdentity.ofModel("host (AMD EPYC 9354)"));
+        var betaQemu =
+                qemuWith(QEMU.machine(), "kvm", CpuIdentity.ofModel("host (Intel Xeon Gold 6130)"));
         assertThat(
                         refusalExplanation(
                                 upServer(ALPHA, INCARNATION_2, 8192, alphaQemu),
@@ -416,13 +438,19 @@ class PairEligibilityTest {
                         ALPHA,
                         INCARNATION_2,
                         8192,
-                        qemuWith(QEMU.machine(), "kvm", "default; vendor GenuineIntel"));
+                        qemuWith(
+                                QEMU.machine(),
+                                "kvm",
+                                new CpuIdentity("default", "GenuineIntel", List.of(), 0)));
         var amd =
                 upServer(
                         BETA,
                         INCARNATION_1,
                         8192,
-                        qemuWith(QEMU.machine(), "kvm", "default; vendor AuthenticAMD"));
+                        qemuWith(
+                                QEMU.machine(),
+                                "kvm",
+                                new CpuIdentity("default", "AuthenticAMD", List.of(), 0)));
 
         assertThat(refusalExplanation(intel, amd))
                 .contains("beta: has CPU vendor AuthenticAMD but alpha has GenuineIntel");

@@ -27,6 +27,7 @@ import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
@@ -253,7 +254,8 @@ class UnhealthyServerTest {
                         stateAfter(
                                 pairing,
                                 context,
-                                new VmInput.ReservationRefused(BETA, EPOCH_8, "not enough memory")))
+                                new VmInput.ReservationRefused(
+                                        BETA, EPOCH_8, RefusalReason.other("not enough memory"))))
                 .isInstanceOfSatisfying(
                         Running.class, s -> assertThat(s.vm().diskLender()).isEmpty());
         assertThat(

@@ -1,0 +1,26 @@
+package dev.belay.cluster.version;
+
+/**
+ * What a node may do only once the {@link ClusterVersion} shows that all nodes understand it. Every
+ * version check uses one of these constants. {@code ClusterFeatureTest} fails when the oldest
+ * supported version has a feature, so that its check and the old behavior get deleted.
+ */
+public enum ClusterFeature {
+    /** A query for backups no longer repeats its list of VM IDs as one string. */
+    VM_ID_LISTS(5);
+
+    private final int version;
+
+    ClusterFeature(int version) {
+        this.version = version;
+    }
+
+    /** Returns the cluster version that introduced the feature. */
+    public int version() {
+        return version;
+    }
+
+    public boolean isAvailableAt(int clusterVersion) {
+        return clusterVersion >= version;
+    }
+}
