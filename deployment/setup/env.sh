@@ -10,6 +10,8 @@
 #   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
 #   need_nut     BELAY_NUT
+#   need_restic  (only installs a package)
+#   need_totp    (only installs a package)
 #   need_backup  BELAY_SEAWEEDFS
 #   need_browser BELAY_AXE
 #   need_login   BELAY_SAMBA, BELAY_KEYCLOAK
@@ -68,8 +70,13 @@ need_nut() {
   export BELAY_NUT
 }
 
+need_restic() { need_packages restic; }
+
+need_totp() { need_packages oathtool; }
+
 need_backup() {
-  need_packages restic mkfs.xfs:xfsprogs
+  need_restic
+  need_packages mkfs.xfs:xfsprogs
   BELAY_SEAWEEDFS=${BELAY_SEAWEEDFS:-$("$belay_deployment/setup/seaweedfs.sh")} || exit
   export BELAY_SEAWEEDFS
 }
@@ -108,7 +115,8 @@ need_libvirt() {
 }
 
 need_login() {
-  need_packages oathtool zbarimg:zbar-tools openssl
+  need_totp
+  need_packages zbarimg:zbar-tools openssl
   BELAY_SAMBA=${BELAY_SAMBA:-$("$belay_deployment/setup/samba.sh")} || exit
   BELAY_KEYCLOAK=${BELAY_KEYCLOAK:-$("$belay_deployment/setup/keycloak.sh")} || exit
   export BELAY_SAMBA BELAY_KEYCLOAK

@@ -23,7 +23,15 @@ final class LoginLab {
      * account.
      */
     static String inviteFirstUser(Lab lab, String node) throws IOException {
-        var answer =
+        return sendAsRoot(lab, node, "POST", "/users", "{\"name\": \"ada\", \"role\": \"admin\"}")
+                .required("word")
+                .asText();
+    }
+
+    /** Root on a node needs no login. The request must succeed. */
+    static JsonNode sendAsRoot(Lab lab, String node, String method, String path, String json)
+            throws IOException {
+        return Mappers.PLAIN.readTree(
                 Script.run(
                         "ip",
                         "netns",
@@ -36,10 +44,16 @@ final class LoginLab {
                         "*",
                         "--header",
                         "Content-Type: application/json",
+                        "--request",
+                        method,
                         "--data",
-                        "{\"name\": \"ada\", \"role\": \"admin\"}",
-                        lab.apiUri(node) + "/api/v1/users");
-        return Mappers.PLAIN.readTree(answer).required("word").asText();
+                        json,
+                        lab.apiUri(node) + "/api/v1" + path));
+    }
+
+    /** Returns the code that an authenticator app shows at that time. */
+    static String codeAt(String key, long epochSecond) throws IOException {
+        return Script.run("oathtool", "--totp", "--base32", "--now=@" + epochSecond, key).strip();
     }
 
     /** Creates the admin ada with the password "correct horse", and returns a session token. */

@@ -82,7 +82,7 @@ abstract class ReleaseUpgradeTestBase {
     private static final String LOCKSTEP_VM = "twin";
 
     /** The tests connect to the guests from this node's network namespace. */
-    private static final String CLIENT_NODE = "witness";
+    static final String CLIENT_NODE = "witness";
 
     private final LabExtension labExtension;
     private final Recording recording;
@@ -98,15 +98,29 @@ abstract class ReleaseUpgradeTestBase {
      * responses from just before the cut.
      */
     static final class Recording {
+        private final String release;
         private final Path directory;
         private final List<Path> links = new ArrayList<>();
 
         Recording(String release) {
+            this.release = release;
             directory = RELEASES_DIRECTORY.resolve(release);
         }
 
+        String release() {
+            return release;
+        }
+
+        Path file(String name) {
+            return directory.resolve(name);
+        }
+
+        void extract(String archive, Path to) {
+            run("tar", "xJf", file(archive).toString(), "-C", to.toString());
+        }
+
         LabOptions unpack(LabOptions options, Path to) {
-            run("tar", "xJf", directory.resolve("data.tar.xz").toString(), "-C", to.toString());
+            extract("data.tar.xz", to);
             for (var vm : jsonLines("vms.jsonl")) {
                 linkBootFile(vm.path("kernel"), "BELAY_GUEST_KERNEL");
                 linkBootFile(vm.path("initrd"), "BELAY_GUEST_INITRD");
@@ -144,7 +158,7 @@ abstract class ReleaseUpgradeTestBase {
             return jsonLines(file).getFirst();
         }
 
-        private List<JsonNode> jsonLines(String file) {
+        List<JsonNode> jsonLines(String file) {
             try (Stream<String> lines = Files.lines(directory.resolve(file))) {
                 return lines.map(ReleaseUpgradeTestBase::parse).toList();
             } catch (IOException e) {
@@ -225,9 +239,13 @@ abstract class ReleaseUpgradeTestBase {
         }
     }
 
+    List<JsonNode> expectedVms() {
+        return recording.jsonLines("vms.jsonl");
+    }
+
     @Test
     void preservesVmsAndServers() {
-        for (var expected : recording.jsonLines("vms.jsonl")) {
+        for (var expected : expectedVms()) {
             assertEventually(() ->
                     assertUnchangedExcept(
                             expected,
@@ -291,6 +309,10 @@ abstract class ReleaseUpgradeTestBase {
         await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().untilAsserted(assertion);
     }
 
+    ClusterDriver cluster() {
+        return cluster;
+    }
+
     JsonNode get(String path) {
         return cluster.lab().get(path).orElseThrow();
     }
@@ -339,9 +361,15 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     <T> T onGuestNetwork(Callable<T> task) throws ExecutionException, InterruptedException {
+        return inNamespace(cluster.lab().namespace(CLIENT_NODE), task);
+    }
+
+    /** The sockets that the task opens stay in that network namespace. */
+    static <T> T inNamespace(String namespace, Callable<T> task)
+            throws ExecutionException, InterruptedException {
         var result =
                 new FutureTask<>(() -> {
-                    NetworkNamespace.enter(cluster.lab().namespace(CLIENT_NODE));
+                    assertThat(NetworkNamespace.enter(namespace)).as(namespace).isTrue();
                     return task.call();
                 });
         Thread.ofPlatform().start(result);

@@ -19,10 +19,6 @@ class TwoFactorLoginTest {
 
     private final Lab lab = LAB.lab();
 
-    private static String codeAt(String key, long epochSecond) throws IOException {
-        return Script.run("oathtool", "--totp", "--base32", "--now=@" + epochSecond, key).strip();
-    }
-
     @Test
     void requiredFactorIsSetUpByQrCodeAndNoNodeTakesCodeTwice(@TempDir Path directory)
             throws IOException {
@@ -55,7 +51,7 @@ class TwoFactorLoginTest {
                                             .toString()))
                     .contains("otpauth://totp/Belay:ada?secret=" + key);
             long now = Instant.now().getEpochSecond();
-            browser.fill("code", codeAt(key, now));
+            browser.fill("code", LoginLab.codeAt(key, now));
             browser.fill("password", "correct horse");
             browser.click("Turn on");
             browser.awaitText("dialog", "recovery codes");
@@ -64,7 +60,7 @@ class TwoFactorLoginTest {
             browser.click("Close");
             browser.awaitText("#users", "admin, two-factor login");
 
-            var nextCode = codeAt(key, now + 30);
+            var nextCode = LoginLab.codeAt(key, now + 30);
             logIn(browser, "bravo", nextCode);
             browser.awaitText("header", "Log out ada");
             logIn(browser, "witness", nextCode);

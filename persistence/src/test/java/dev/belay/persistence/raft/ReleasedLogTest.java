@@ -48,13 +48,18 @@ class ReleasedLogTest {
 
     @Test
     void readsLogOfLatestRelease() throws Exception {
-        appliesAllCommandsAndReadsAllEvents("0.3.0");
+        appliesAllCommandsAndReadsAllEvents("0.4.0");
+    }
+
+    @Test
+    void readsAccountsLogOfLatestRelease() throws Exception {
+        appliesAllCommandsAndReadsAllEvents("0.4.0/accounts");
     }
 
     /** The first release has no version number, and is named after its commit. */
     @Tag("update")
     @ParameterizedTest
-    @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})
+    @ValueSource(strings = {"126c844", "0.1.0", "0.2.0", "0.3.0"})
     void appliesAllCommandsAndReadsAllEvents(String release) throws Exception {
         var eventTypeMatcher =
                 Pattern.compile("\"event\":\\{\"type\":\"(\\w+)\"")
