@@ -140,9 +140,8 @@ class NoNeedlessRebootRuleTest {
         assertOnlyFirstViolates(reboot("COMPONENT") + hang, reboot("COMPONENT fast=true") + hang);
     }
 
-    @ParameterizedTest
-    @CsvSource({"105 machine wait ms=4000", "0 chaos previous-release"})
-    void ignoresRebootThatThisBuildMayNotHaveCaused(String event) {
-        assertOnlyFirstViolates(reboot("RESTART"), reboot("RESTART") + event);
+    @Test
+    void ignoresRebootAfterTestHostStalled() {
+        assertOnlyFirstViolates(reboot("RESTART"), reboot("RESTART") + "105 machine wait ms=4000");
     }
 }

@@ -97,9 +97,7 @@ final class ClusterSizeBenchmark {
                     Stream.generate(() -> failoverMillis(testbed, 1))
                             .limit(plan.failovers())
                             .toList());
-            if (plan.checkout().equals(ownCheckout())) {
-                measureLeaderLoss(testbed);
-            }
+            measureLeaderLoss(testbed);
             if (plan.endurance().isPresent()) {
                 measureOutages(testbed);
             }

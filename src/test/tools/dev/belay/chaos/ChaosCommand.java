@@ -249,9 +249,6 @@ public final class ChaosCommand implements Callable<Integer> {
                         && (environment != Environment.LAB || !vms.isEmpty()),
                 "--programs, --libvirt, --also, --links and --lease apply only to the lab");
         rejectIf(
-                linkCount != 1 && clusterChange == LabCluster.ClusterChange.UPDATE,
-                "--links cannot be combined with --also update");
-        rejectIf(
                 vms.isEmpty() && !(targetServers.isEmpty() && remoteShellCommand.isEmpty()),
                 "--hit and --reach apply only to your own cluster and require --api");
         rejectIf(

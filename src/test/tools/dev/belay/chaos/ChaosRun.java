@@ -114,9 +114,6 @@ final class ChaosRun {
                 var _ = new HostStallMonitor(recorder, plan.directory());
                 var cluster = clusterFactory.open()) {
             recorder.record("chaos", "seed", "number", plan.seed(), "wall", Instant.now());
-            if (cluster.supportedFaults().contains(FaultKind.UPDATE_NODE)) {
-                recorder.record("chaos", "previous-release");
-            }
             var result = new Execution(cluster, recorder).run(historyFile);
             if (!result.passed()) {
                 cluster.saveLogs(plan.directory());

@@ -199,9 +199,6 @@ final class LabCluster implements TargetCluster {
             storage.ifPresent(servers -> extraGuests.add(createCephGuest(lab, servers)));
             var testGuests =
                     VMS.stream()
-                            // An update test runs the previous release, which lacks the disk option
-                            // fastPath.
-                            .filter(vm -> !vm.fastPath() || installations.isEmpty())
                             .map(vm -> lab.createVm(vm.withBootTimeout(TIMEOUT)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
             return new LabCluster(
@@ -273,10 +270,6 @@ final class LabCluster implements TargetCluster {
         }
         if (installations.isEmpty()) {
             faults.remove(FaultKind.UPDATE_NODE);
-        } else {
-            // The previous release reboots or stalls guests under these faults.
-            faults.removeAll(
-                    Set.of(FaultKind.NODE_HUNG, FaultKind.SWITCH_OUTAGE, FaultKind.DISK_SLOW));
         }
         if (!lab.hasSecondLink()) {
             faults.removeIf(kind -> kind.label().startsWith("link-"));

@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * @param unprobedVms the VMs for which no ARP probes could be sent
  * @param stalls the periods in which the machine that ran the test was unresponsive
  * @param reverts the attempts to revert a VM to a snapshot
- * @param includesPreviousRelease whether some nodes ran the previous release
  */
 record ChaosHistory(
         List<ClientRequest> requests,
@@ -43,7 +42,6 @@ record ChaosHistory(
         Set<String> unprobedVms,
         List<Span> stalls,
         List<RecordedRevert> reverts,
-        boolean includesPreviousRelease,
         long startedAt,
         long endedAt) {
 
@@ -145,7 +143,6 @@ record ChaosHistory(
         private final Set<String> unprobedVms = new TreeSet<>();
         private final List<Span> stalls = new ArrayList<>();
         private final Map<String, RecordedRevert> reverts = new HashMap<>();
-        private boolean includesPreviousRelease;
         private long startedAt = Long.MAX_VALUE;
         private long endedAt = Long.MIN_VALUE;
 
@@ -228,7 +225,6 @@ record ChaosHistory(
                                         _ -> new RecordedRevert(entry.field("vm"), new HashMap<>()))
                                 .stageTimes()
                                 .put(entry.field("stage"), entry.at());
-                case "previous-release" -> includesPreviousRelease = true;
                 case "blind" -> unprobedVms.add(entry.field("vm"));
                 case "who-has" ->
                         arpProbes
@@ -302,7 +298,6 @@ record ChaosHistory(
                     unprobedVms,
                     List.copyOf(stalls),
                     List.copyOf(reverts.values()),
-                    includesPreviousRelease,
                     startedAt,
                     endedAt);
         }

@@ -31,10 +31,6 @@ final class NoNeedlessRebootRule implements HistoryRule {
 
     @Override
     public List<Violation> check(ChaosHistory history) {
-        if (history.includesPreviousRelease()) {
-            // The previous release kills VMs with shared disks whenever a lease expires.
-            return List.of();
-        }
         return history.vms().stream()
                 .flatMap(vm -> RecordedReboot.findAll(history, vm).stream())
                 .filter(reboot -> !isJustified(history, reboot))
