@@ -21,14 +21,9 @@ build() {
   touch "$checkout/.built"
 }
 
-# The release's own scripts would fetch any QEMU version, and find no mirror on a cloud image.
+# Only tests install this package, and a refresh would change the cache that both builds share.
 package() {
-  local qemu
-  qemu=$("$root/deployment/setup/qemu.sh" --private)
-  [ -e "$belay_cache/qemu-11.1-5" ] || cp -al "${qemu%/bin/*}" "$belay_cache/qemu-11.1-5"
-  BELAY_DEBIAN_MIRROR=$(debian_mirror)
-  export BELAY_DEBIAN_MIRROR
-  BELAY_PACKAGE_LEVEL=1 "$checkout/belay" package --only deb --out "$checkout/packages"
+  BELAY_REFRESH=no BELAY_PACKAGE_LEVEL=1 "$checkout/belay" package --only deb --out "$checkout/packages"
   touch "$checkout/.packaged"
 }
 

@@ -17,15 +17,15 @@ add_version() { # <name> <newest cluster version> <built checkout>
   echo "$2" >"$version/speaks"
 }
 
-add_version 0.3.0 3 "$BELAY_RELEASE"
-add_version 0.4.0 4 "$root"
+add_version 0.4.0 4 "$BELAY_RELEASE"
+add_version 0.5.0 5 "$root"
 for node in "$@"; do
   mkdir "$folder/$node"
   cp -al "$folder/versions" "$folder/$node/run"
   install -m 755 "$root/deployment/package/front" "$folder/$node/belay"
-  ln -s run/0.3.0 "$folder/$node/current"
-  ln -s run/0.3.0 "$folder/$node/previous"
-  ln -s run/0.4.0 "$folder/$node/newest"
+  ln -s run/0.4.0 "$folder/$node/current"
+  ln -s run/0.4.0 "$folder/$node/previous"
+  ln -s run/0.5.0 "$folder/$node/newest"
 done
 # The lab adds the node's configuration, which is in a folder of the node's name.
 cat >"$folder/node" <<'NODE'

@@ -11,6 +11,6 @@ compose build
 docker save -o "$IMAGES/compose.tar" belay:latest
 "$checkout/belay" package --only image --out "$IMAGES/packages"
 
-release=$("$checkout/deployment/setup/release.sh" --packaged)
+release=$("$checkout/deployment/setup/release.sh")
 compgen -G "$release/packages/*-docker.tar.gz" ||
-  BELAY_DEBIAN_MIRROR=$(bash -c '. "$0" && debian_mirror' "$checkout/deployment/setup/lib.sh") "$release/deployment/docker/build.sh" "$release/packages"
+  BELAY_REFRESH=no "$release/belay" package --only image --out "$release/packages"

@@ -32,14 +32,13 @@ for node in alpha bravo witness; do
   [ "$version" != "$old_version" ]
 done
 fence status alpha
-prints 'cap-add NET_ADMIN' belay doctor --json
+eventually all_encrypted
 
-echo "The new container options. Encryption waits until a rollback is impossible."
+echo "The new container options."
 compose_file=$checkout/compose.yaml
 compose up --detach --no-deps power
 replace_nodes
 fence status alpha
-prints 'not encrypted' belay status
 eventually belay update --finish
 eventually all_encrypted
 [ "$(eventually boot_id)" = "$boot" ]

@@ -148,8 +148,6 @@ class PackageTest {
                         chmod 755 /usr/local/bin/systemctl
                         export PATH=/usr/local/bin:$PATH BELAY_PREFLIGHT=trust    # starts no preflight VM
                         cp /etc/belay/belay.conf.example /etc/belay/belay.conf
-                        # While it tests KVM, release 0.3.0 refuses to create a VM.
-                        echo 'belay.qemu.accel = tcg' >>/etc/belay/belay.conf
                         /usr/lib/belay/make-token
                         while true; do
                           $(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/belay-node.service) >>/root/node.log 2>&1 &
@@ -170,16 +168,16 @@ class PackageTest {
                         belay update
                         runs | grep -F "run/$(cat /usr/lib/belay/dist/version)/"
                         belay update --back
-                        runs | grep run/0.3.0
+                        runs | grep run/0.4.0
                         belay update
                         belay vm show first | grep 'state  *Running'
                         [ "$(grep -lsx leash /proc/[0-9]*/comm)" = "$leash" ]
                         """);
 
         assertThat(output)
-                .contains("0.3.0", "all VMs are still running")
-                .containsPattern("alpha .* 0.4.0; its VM kept running")
-                .containsPattern("alpha .* 0.3.0; its VM kept running");
+                .contains("0.4.0", "all VMs are still running")
+                .containsPattern("alpha .* 0.5.0; its VM kept running")
+                .containsPattern("alpha .* 0.4.0; its VM kept running");
     }
 
     @Test

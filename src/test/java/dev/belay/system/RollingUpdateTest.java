@@ -72,7 +72,7 @@ class RollingUpdateTest {
         updateNode(firstServer);
         assertThat(guest.diskLineCount()).as("the VM kept running").isEqualTo(1);
         assertThat(releasesByNode())
-                .containsEntry(secondServer, "0.3.0-SNAPSHOT [2,3]")
+                .containsEntry(secondServer, "0.4.0-SNAPSHOT [3,4]")
                 .containsEntry(WITNESS, witnessRelease());
         var refusal = callApi(firstServer, "POST", "/api/v1/cluster/version/finish");
         assertThat(refusal.status()).isEqualTo(409);

@@ -79,9 +79,9 @@ class UpdateTest {
         }
 
         LAB.lab().awaitLockstep("system", ClusterDriver.TIMEOUT);
-        assertThat(outputs.get(0)).contains("alpha restarted with 0.4.0", "1 of 3 nodes");
-        assertThat(outputs.get(2)).contains("All nodes have 0.4.0", "final in ten minutes");
-        assertThat(outputs.get(5)).contains("witness restarted with 0.3.0");
+        assertThat(outputs.get(0)).contains("alpha restarted with 0.5.0", "1 of 3 nodes");
+        assertThat(outputs.get(2)).contains("All nodes have 0.5.0", "final in ten minutes");
+        assertThat(outputs.get(5)).contains("witness restarted with 0.4.0");
         assertThat(String.join("", outputs)).contains("system is back in sync");
         guests.forEach((level, guest) ->
                 assertThat(guest.bootId())

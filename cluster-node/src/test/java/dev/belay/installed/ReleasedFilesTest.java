@@ -44,8 +44,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReleasedFilesTest {
     // These are the class names in the last release's jars. Do not update them when a class is
     // renamed.
-    private static final String LAST_RELEASE_MANIFEST = "dev.belay.qemu.replica.Manifest";
-    private static final String LAST_RELEASE_PAIR_STATE = "dev.belay.qemu.pair.PairState";
+    private static final String LAST_RELEASE_MANIFEST = "dev.belay.qemu.runtime.Manifest";
+    private static final String LAST_RELEASE_PAIR_STATE = "dev.belay.qemu.replication.PairState";
     private static final String LAST_RELEASE_JSON = "dev.belay.qemu.host.StoredJson";
 
     private static Path lastReleaseJars() {
@@ -109,7 +109,8 @@ class ReleasedFilesTest {
         return Stream.of(
                 Arguments.of(Manifest.class, LAST_RELEASE_MANIFEST),
                 Arguments.of(Manifest.Phase.class, LAST_RELEASE_MANIFEST + "$Phase"),
-                Arguments.of(Manifest.WatchedProcess.class, LAST_RELEASE_MANIFEST + "$Leashed"),
+                Arguments.of(
+                        Manifest.WatchedProcess.class, LAST_RELEASE_MANIFEST + "$WatchedProcess"),
                 Arguments.of(PairState.class, LAST_RELEASE_PAIR_STATE),
                 Arguments.of(PairState.Stage.class, LAST_RELEASE_PAIR_STATE + "$Stage"));
     }

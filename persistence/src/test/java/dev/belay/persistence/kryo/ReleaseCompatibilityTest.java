@@ -287,7 +287,7 @@ class ReleaseCompatibilityTest {
      */
     private static boolean hasSameContent(Object sent, Object received) {
         return switch (sent) {
-            case Record _ -> {
+            case Record _ when received instanceof Record -> {
                 var sentValues = RecordLayout.of(sent.getClass()).values(sent);
                 var receivedValues = RecordLayout.of(received.getClass()).values(received);
                 yield IntStream.range(0, Math.min(sentValues.length, receivedValues.length))

@@ -51,9 +51,10 @@ class ReleasedVotersTest {
      */
     private static final Predicate<Object> SUPPORTED_BY_PREVIOUS_RELEASE =
             value ->
-                    !(value instanceof Command.UpgradeVersion)
+                    !(value instanceof Command.UpgradeVersion(var next)
+                                    && next > ClusterVersion.OLDEST)
                             && !(value instanceof JournalReply.Status(_, _, var version)
-                                    && version != ClusterVersion.FIRST);
+                                    && version > ClusterVersion.OLDEST);
 
     @TempDir Path directory;
 
@@ -85,16 +86,17 @@ class ReleasedVotersTest {
     @Test
     void previousReleaseDecodesMessagesOfCurrentBuild() throws Exception {
         for (var bytes : commandsFromCurrentBuild()) {
-            assertThat(roundTripThroughPreviousRelease("CommandCodec", bytes)).isEqualTo(bytes);
+            assertThat(roundTripThroughPreviousRelease("codec.CommandCodec", bytes))
+                    .isEqualTo(bytes);
         }
         var generator = new RandomValueGenerator(new Random(1));
         for (int i = 0; i < SAMPLE_COUNT; i++) {
             var query = QueryCodec.encode((Query) generator.generate(Query.class));
-            assertThat(roundTripThroughPreviousRelease("QueryCodec", query)).isEqualTo(query);
+            assertThat(roundTripThroughPreviousRelease("codec.QueryCodec", query)).isEqualTo(query);
             var reply = (JournalReply) generator.generate(JournalReply.class);
             if (SUPPORTED_BY_PREVIOUS_RELEASE.test(reply)) {
                 var bytes = ReplyCodec.encode(reply);
-                assertThat(roundTripThroughPreviousRelease("ReplyCodec", bytes))
+                assertThat(roundTripThroughPreviousRelease("store.ReplyCodec", bytes))
                         .as("%s", reply)
                         .isEqualTo(bytes);
             }
@@ -115,18 +117,19 @@ class ReleasedVotersTest {
     }
 
     private static List<byte[]> commandsFromPreviousRelease() throws ReflectiveOperationException {
-        var requestClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "CommandCodec$Request");
+        var requestClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "codec.CommandCodec$Request");
         var constructor =
                 requestClass.getDeclaredConstructor(
                         Arrays.stream(requestClass.getRecordComponents())
                                 .map(RecordComponent::getType)
                                 .toArray(Class<?>[]::new));
         constructor.setAccessible(true);
-        var encode = previousReleaseMethod("CommandCodec", "encode", requestClass);
+        var encode = previousReleaseMethod("codec.CommandCodec", "encode", requestClass);
         var generator = new RandomValueGenerator(new Random(2));
         var commands = new ArrayList<byte[]>();
         while (commands.size() < SAMPLE_COUNT) {
-            var command = generator.generate(PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "Command"));
+            var command =
+                    generator.generate(PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "codec.Command"));
             if (SUPPORTED_BY_PREVIOUS_RELEASE.test(command)) {
                 commands.add(
                         (byte[])
@@ -172,24 +175,26 @@ class ReleasedVotersTest {
 
     private Path writeSnapshotWithPreviousRelease(List<byte[]> commands) throws Exception {
         var file = directory.resolve("released.snapshot");
-        var storeClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "JournalStore");
+        var storeClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "store.JournalStore");
         try (var store =
                 (AutoCloseable)
-                        previousReleaseMethod("JournalStore", "open", Path.class)
+                        previousReleaseMethod("store.JournalStore", "open", Path.class)
                                 .invoke(null, directory.resolve("released.mv"))) {
             var constructor =
                     PREVIOUS_RELEASE
-                            .loadClass(RAFT_PACKAGE + "JournalLogic")
+                            .loadClass(RAFT_PACKAGE + "store.JournalLogic")
                             .getDeclaredConstructor(storeClass, Collection.class);
             constructor.setAccessible(true);
             var logic = constructor.newInstance(store, VOTER_NAMES);
-            var apply = previousReleaseMethod("JournalLogic", "apply", long.class, byte[].class);
+            var apply =
+                    previousReleaseMethod("store.JournalLogic", "apply", long.class, byte[].class);
             for (int i = 0; i < commands.size(); i++) {
                 apply.invoke(logic, i + 1L, commands.get(i));
             }
             try (var view =
-                    (AutoCloseable) previousReleaseMethod("JournalStore", "view").invoke(store)) {
-                previousReleaseMethod("SnapshotFile", "write", view.getClass(), Path.class)
+                    (AutoCloseable)
+                            previousReleaseMethod("store.JournalStore", "openView").invoke(store)) {
+                previousReleaseMethod("store.SnapshotFile", "write", view.getClass(), Path.class)
                         .invoke(null, view, file);
             }
         }
@@ -199,7 +204,7 @@ class ReleasedVotersTest {
     /** Fails if the snapshot contains a table that the previous release does not support. */
     private void assertPreviousReleaseCanRestore(Path snapshot) throws Exception {
         var store = directory.resolve("restored.mv");
-        previousReleaseMethod("SnapshotFile", "restore", Path.class, Path.class)
+        previousReleaseMethod("store.SnapshotFile", "restore", Path.class, Path.class)
                 .invoke(null, snapshot, store);
         assertThat(store).exists();
     }

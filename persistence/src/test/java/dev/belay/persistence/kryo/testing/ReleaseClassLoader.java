@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo.testing;
 
+import dev.belay.model.WireName;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URL;
@@ -10,7 +11,8 @@ import java.util.Objects;
 
 /**
  * Loads Belay's classes from an earlier release, alongside the current classes. Third-party
- * dependencies are shared with the current build.
+ * dependencies are shared with the current build, and so is {@link WireName}, so that this build
+ * can read the wire names of the release's classes.
  */
 public final class ReleaseClassLoader extends URLClassLoader {
     private ReleaseClassLoader(URL... jars) {
@@ -41,7 +43,7 @@ public final class ReleaseClassLoader extends URLClassLoader {
 
     @Override
     protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
-        if (!name.startsWith("dev.belay.")) {
+        if (!name.startsWith("dev.belay.") || name.equals(WireName.class.getName())) {
             return super.loadClass(name, resolve);
         }
         synchronized (getClassLoadingLock(name)) {
