@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -33,19 +34,8 @@ class UpdateTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     private static LabOptions installBelayOnEachNode(LabOptions options) {
-        try {
-            Script.run(
-                    "env",
-                    "JAVA_HOME=" + System.getProperty("java.home"),
-                    "resources/installations.sh",
-                    directory.toString(),
-                    "alpha",
-                    "bravo",
-                    "witness");
-        } catch (IOException e) {
-            throw new IllegalStateException(e);
-        }
-        return options.withNodeCommand(List.of(directory.resolve("node").toString()))
+        return new Installations(directory)
+                .install(options)
                 .withSettings("belay.calm.cool-down = 1s");
     }
 
@@ -94,27 +84,9 @@ class UpdateTest {
         steadyClients.values().forEach(SteadyClient::close);
     }
 
-    /**
-     * Runs {@code belay update} in the node's network namespace, like an operator who is logged in
-     * to the node.
-     */
     private String updateNode(String node, List<String> args) throws IOException {
-        var nodeDirectory = LAB.lab().configFile(node).getParent();
-        var command =
-                new ArrayList<>(
-                        List.of(
-                                "ip",
-                                "netns",
-                                "exec",
-                                LAB.lab().namespace(node),
-                                "env",
-                                "PATH=" + nodeDirectory + ":" + System.getenv("PATH"),
-                                directory.resolve(node).resolve("belay").toString(),
-                                "update",
-                                "--api",
-                                LAB.lab().apiUri(node).toString()));
-        command.addAll(args);
-        return Script.run(command.toArray(String[]::new));
+        var words = Stream.concat(Stream.of("update"), args.stream()).toList();
+        return Script.run(new Installations(directory).belay(LAB.lab(), node, words));
     }
 
     private void printWaitsAndAssertClusterReady(

@@ -6,6 +6,7 @@ import dev.belay.cluster.ClusterFormation;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.liveness.MemberFinder;
 import dev.belay.decision.server.ServerLiveness;
+import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import java.lang.management.ManagementFactory;
@@ -49,6 +50,7 @@ final class ClusterJoiner {
     private final Cluster cluster;
     private final NodeDirectory nodeDirectory;
     private final ClusterFormation formation;
+    private final LowestVersionGate versionGate;
     private final MemberFinder finder;
     private final Duration discoveryTimeout;
     private final BooleanSupplier hasQuorum;
@@ -75,6 +77,7 @@ final class ClusterJoiner {
             ActorSystem<?> system,
             NodeDirectory nodeDirectory,
             ClusterFormation formation,
+            LowestVersionGate versionGate,
             MemberFinder finder,
             Duration discoveryTimeout,
             BooleanSupplier hasQuorum,
@@ -84,6 +87,7 @@ final class ClusterJoiner {
         this.cluster = Cluster.get(system);
         this.nodeDirectory = nodeDirectory;
         this.formation = formation;
+        this.versionGate = versionGate;
         this.finder = finder;
         this.discoveryTimeout = discoveryTimeout;
         this.hasQuorum = hasQuorum;
@@ -116,6 +120,7 @@ final class ClusterJoiner {
                             formation.newestGeneration(),
                             discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
             awaitVoters();
+            awaitLowestVersion();
             recordBoot();
             if (!becomeMember(registration)) {
                 return;
@@ -140,6 +145,14 @@ final class ClusterJoiner {
                 ServerLiveness.REJOIN_TIMEOUT,
                 RETRY_INTERVAL.toMillis(),
                 () -> 2 * startingVoterCount() < voterCount || nodeDirectory.selfNode().voter());
+    }
+
+    private void awaitLowestVersion() throws InterruptedException {
+        retryUntilSuccessful(() -> {
+            while (!versionGate.tryToOpen()) {
+                Thread.sleep(retryDelay());
+            }
+        });
     }
 
     /** Returns false if the process is restarting instead. */

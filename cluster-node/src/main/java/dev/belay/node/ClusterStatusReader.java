@@ -24,6 +24,7 @@ import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.StatusSources;
+import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -41,6 +42,7 @@ record ClusterStatusReader(
         ClusterModel model,
         RaftJournal journal,
         StartupProgress startup,
+        LowestVersionGate versionGate,
         Optional<LeaseRenewer> leaseRenewer,
         NodeVersions versions,
         PeerClockMonitor peerClocks,
@@ -186,7 +188,11 @@ record ClusterStatusReader(
             return Optional.of(
                     "no quorum: a majority of the voting nodes must be up and connected");
         }
-        var startupReason = startup.notReadyReason();
+        var startupReason =
+                versionGate
+                        .obstacle()
+                        .map(_ -> "the cluster version is too old. Run belay status for the remedy")
+                        .or(startup::notReadyReason);
         if (startupReason.isPresent()) {
             return startupReason;
         }

@@ -24,6 +24,8 @@ import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.status.StatusFeature;
+import dev.belay.feature.upgrade.LowestVersionGate;
+import dev.belay.feature.upgrade.LowestVersionGuard;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.GuestHealthTask;
 import dev.belay.feature.vm.SharedDiskMonitor;
@@ -56,6 +58,7 @@ final class Features {
 
     private final NodeContext node;
     private final AccountCache accountCache;
+    private final LowestVersionGate versionGate;
     private final Consumer<PeriodicTask> taskStarter;
     private final List<Feature> features = new ArrayList<>();
 
@@ -74,13 +77,18 @@ final class Features {
             DrillRunner.DrillActorGateway drills,
             Optional<BulkQueue> bulkQueue,
             Consumer<Boolean> accountsListener,
+            LowestVersionGate versionGate,
             IntConsumer versionRecorder,
             Runnable restartNode,
             Runnable leaveCluster) {}
 
     private Features(
-            NodeContext node, AccountCache accountCache, Consumer<PeriodicTask> taskStarter) {
+            NodeContext node,
+            AccountCache accountCache,
+            LowestVersionGate versionGate,
+            Consumer<PeriodicTask> taskStarter) {
         this.node = node;
+        this.versionGate = versionGate;
         this.accountCache = accountCache;
         this.taskStarter = taskStarter;
     }
@@ -93,11 +101,12 @@ final class Features {
     static void start(
             NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskStarter) {
         var accountCache = new AccountCache(node, dependencies.accountsListener());
-        new Features(node, accountCache, taskStarter).start(dependencies);
+        new Features(node, accountCache, dependencies.versionGate(), taskStarter)
+                .start(dependencies);
     }
 
     private void start(Dependencies dependencies) {
-        addAndStart(UpgradeFeature.of(node, dependencies.versionRecorder()));
+        addAndStart(UpgradeFeature.of(node, versionGate, dependencies.versionRecorder()));
         addAndStart(
                 MembershipFeature.of(
                         node, dependencies.restartNode(), dependencies.leaveCluster()));
@@ -162,7 +171,8 @@ final class Features {
                 features.stream()
                         .flatMap(feature -> feature.resources().apply(api).stream())
                         .toList(),
-                new AccessControl(api, accountCache));
+                new LowestVersionGuard(
+                        new AccessControl(api, accountCache), versionGate::obstacle));
     }
 
     private void startApiServer(Endpoint endpoint) {

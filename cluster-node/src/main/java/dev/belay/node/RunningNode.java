@@ -27,6 +27,7 @@ import dev.belay.config.NodeStartupException;
 import dev.belay.decision.server.ServerState;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.StatusSources;
+import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.fencing.FenceAgentCheck;
 import dev.belay.fencing.FenceAgentLock;
 import dev.belay.fencing.FenceAgentMetadata;
@@ -486,11 +487,15 @@ public final class RunningNode {
         restartWhenDowned(system, restart);
         feed.setDelegate(JournalExtension.get(system).feed());
         model.start();
+        var versionGate =
+                UpgradeFeature.createGate(
+                        settings, journal, version -> recordClusterVersion(settings, version));
         var joiner =
                 new ClusterJoiner(
                         system,
                         settings.nodeDirectory(),
                         journal,
+                        versionGate,
                         new MemberFinder(
                                 settings.nodeDirectory(), beacons, settings.livenessPorts().node()),
                         settings.duration("cluster.look-before-founding"),
@@ -573,6 +578,7 @@ public final class RunningNode {
                         model,
                         journal,
                         startup,
+                        versionGate,
                         leaseRenewer,
                         actors.versions(),
                         peerClocks,
@@ -616,6 +622,7 @@ public final class RunningNode {
                         wiring.drillActorGateway(),
                         serverServices.map(ServerServices::bulkQueue),
                         accountsListener,
+                        versionGate,
                         version -> recordClusterVersion(settings, version),
                         restart,
                         () -> exitAfterRemoval(settings, model, wiring, tunnel, links)),

@@ -121,6 +121,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -206,7 +207,10 @@ public final class FakeCluster
     /** The number of upcoming VM requests that are executed but get no reply. */
     public final AtomicInteger repliesToDrop = new AtomicInteger();
 
-    public volatile int clusterVersion = ClusterVersion.FIRST;
+    public volatile int clusterVersion = ClusterVersion.OLDEST;
+
+    /** The newest cluster version of the build that the servers run. */
+    public volatile int supportedVersion = ClusterVersion.NEWEST;
 
     public volatile boolean betaRunsOldRelease;
     volatile boolean shouldFailLookups;
@@ -740,17 +744,20 @@ public final class FakeCluster
                 isNewest || betaRunsOldRelease ? Optional.empty() : Optional.of(START_TIME),
                 Duration.ofMinutes(10),
                 List.of(
-                        new UpgradeStatus.Node(ALPHA, Optional.of(new BuildVersion("0.3", 2))),
+                        new UpgradeStatus.Node(
+                                ALPHA, Optional.of(new BuildVersion("0.5", supportedVersion))),
                         new UpgradeStatus.Node(
                                 BETA,
                                 Optional.of(
                                         BuildVersion.parse(
-                                                betaRunsOldRelease ? "0.0.0" : "2-0_3"))),
+                                                betaRunsOldRelease
+                                                        ? "0.0.0"
+                                                        : supportedVersion + "-0_5"))),
                         new UpgradeStatus.Node(new ServerName("witness"), Optional.empty())));
     }
 
     @Override
-    public CompletionStage<Reply<UpgradeStatus>> finishUpgrade() {
+    public CompletionStage<Reply<UpgradeStatus>> finishUpgrade(Set<ServerName> confirmedOff) {
         if (betaRunsOldRelease) {
             return CompletableFuture.completedFuture(Reply.conflict("beta runs an older version"));
         }

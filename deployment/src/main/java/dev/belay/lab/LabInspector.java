@@ -148,10 +148,7 @@ record LabInspector(LabHandle lab) {
 
     /**
      * Waits until a new cluster has upgraded itself to the latest cluster version, which takes a
-     * few seconds. Features such as accounts and backups require that version.
-     *
-     * <p>Call this before creating a VM. A VM created before the upgrade would have no display, and
-     * would delay the upgrade by ten minutes.
+     * few seconds. A VM created before that would delay the upgrade by ten minutes.
      */
     void awaitLatestClusterVersion(Duration timeout) {
         var startedAt = TimeMark.now();

@@ -58,6 +58,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 links                         belay/1 links JSON (see LinkReportExchange)
  *  belay/1 running                       belay/1 running VM:EPOCH … (see RunningReplicaCheck)
  *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
+ *  belay/1 supports VERSION              (echoes the request if this build supports it)
  *  belay/1 member                        belay/1 member GENERATION (see MemberFinder)
  *  belay/1 discard                       (echoes the request; see BandwidthProbe)
  *  belay/1 qemus                         belay/1 qemus USABLE_BUILD,… RUNNING_BUILD,…
@@ -186,6 +187,9 @@ public final class LivenessPort implements AutoCloseable {
                 _ ->
                         new TimeReply(System.currentTimeMillis(), disarmCountdown.remaining())
                                 .toLine());
+        for (int version = ClusterVersion.OLDEST; version <= ClusterVersion.NEWEST; version++) {
+            register(VersionAnnouncement.formatProbe(version), line -> line);
+        }
         // These defaults apply until the corresponding setters are called.
         register(SHUTDOWN_STATUS_REQUEST, _ -> SHUTDOWN_STATUS_REQUEST + " NO");
         register(NodeReport.REQUEST, _ -> NodeReport.REQUEST + " UNKNOWN");

@@ -15,7 +15,33 @@ import java.util.List;
 public final class VersionAnnouncement {
     private static final String REQUEST_PREFIX = LivenessPort.PROTOCOL + " remember ";
 
+    private static final String PROBE_PREFIX = LivenessPort.PROTOCOL + " supports ";
+
+    /** What a node can be expected to do with an announcement. */
+    public enum Readiness {
+        READY,
+        /** The node does not support the version, or runs 0.4.0 or older and cannot tell. */
+        UNKNOWN,
+        SILENT
+    }
+
     private VersionAnnouncement() {}
+
+    static String formatProbe(int version) {
+        return PROBE_PREFIX + version;
+    }
+
+    /** Asks whether the node would save the version, without making it do so. */
+    public static Readiness probe(NodeDirectory.Node node, int livenessPort, int version) {
+        try {
+            return LivenessPortClient.query(node, livenessPort, formatProbe(version))
+                            .equals(formatProbe(version))
+                    ? Readiness.READY
+                    : Readiness.UNKNOWN;
+        } catch (IOException _) {
+            return Readiness.SILENT;
+        }
+    }
 
     static String formatRequest(int version) {
         return REQUEST_PREFIX + version;
@@ -32,7 +58,7 @@ public final class VersionAnnouncement {
     }
 
     /** Returns whether the node confirmed by echoing the request. */
-    private static boolean announceTo(NodeDirectory.Node node, int livenessPort, int version) {
+    public static boolean announceTo(NodeDirectory.Node node, int livenessPort, int version) {
         try {
             return LivenessPortClient.query(node, livenessPort, formatRequest(version))
                     .equals(formatRequest(version));

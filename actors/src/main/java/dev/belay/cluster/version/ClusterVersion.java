@@ -1,5 +1,7 @@
 package dev.belay.cluster.version;
 
+import java.util.List;
+
 /**
  * The version of the message and storage formats in use, as recorded in the journal. It increases
  * once all nodes support a newer version, and never decreases. Each build interoperates with the
@@ -14,9 +16,17 @@ public final class ClusterVersion {
 
     /**
      * The oldest version with which this build interoperates. It equals the newest version of the
-     * previous release.
+     * previous release. A node takes no part in a cluster below this version.
      */
     public static final int OLDEST = NEWEST - 1;
 
+    private static final List<String> RELEASES =
+            List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
+
     private ClusterVersion() {}
+
+    /** Returns the release whose newest cluster version is the given one. */
+    public static String releaseOf(int version) {
+        return RELEASES.get(version - FIRST);
+    }
 }

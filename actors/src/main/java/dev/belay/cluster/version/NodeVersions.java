@@ -26,7 +26,8 @@ public record NodeVersions(
 
     /** Returns why the features of the given cluster version are unavailable, if they are. */
     public Optional<String> featureUnavailableReason(int requiredVersion) {
-        int currentVersion = clusterVersion();
+        // A starting node reports the first version, but reaches no entity below the oldest.
+        int currentVersion = Math.max(ClusterVersion.OLDEST, clusterVersion());
         if (requiredVersion <= currentVersion) {
             return Optional.empty();
         }

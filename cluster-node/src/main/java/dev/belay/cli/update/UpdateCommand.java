@@ -2,6 +2,7 @@ package dev.belay.cli.update;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
+import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Durations;
@@ -9,6 +10,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.WaitLimit;
 import dev.belay.cluster.version.BuildVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.installed.InstalledVersions.Link;
 import dev.belay.installed.InstalledVersions.Version;
@@ -37,7 +39,7 @@ import picocli.CommandLine.Option;
         name = "update",
         description = {
             "Restart the local node with the newly installed Belay version. VMs keep running.",
-            "Run as root, on one machine at a time. The update is refused while a node is down, a VM is syncing, or a VM with a shared disk is running on this server."
+            "Run as root, on one machine at a time. The update is refused if it would skip a release, and while a node is down, a VM is syncing, or a VM that cannot pause is running on this server."
         })
 public final class UpdateCommand implements Callable<Integer> {
     private static final String CLUSTER_VERSION_PATH = "/cluster/version";
@@ -63,6 +65,14 @@ public final class UpdateCommand implements Callable<Integer> {
             description =
                     "Update even if VMs that cannot pause, such as Xen guests, are running here. They reboot if the node is slow to start")
     private boolean force;
+
+    @Option(
+            names = "--off",
+            paramLabel = "<node>",
+            split = ",",
+            description =
+                    "With --finish, if the cluster version is too old for this release to start: confirm that these nodes are switched off, and continue without them")
+    private List<String> nodesOff = List.of();
 
     private static final class Mode {
         @Option(
@@ -95,16 +105,31 @@ public final class UpdateCommand implements Callable<Integer> {
     public Integer call() {
         return connection.run(session -> {
             if (mode.finish) {
-                var response =
-                        session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish");
-                session.printSummary(
-                        response, () -> "The update is final. Nodes can no longer be rolled back.");
+                finish(session);
+            } else if (!nodesOff.isEmpty()) {
+                throw new CliException(
+                        "Nothing was changed: --off applies only to --finish.",
+                        "Run: belay update --finish --off " + String.join(",", nodesOff));
             } else if (mode.rollBack) {
                 rollBack(session);
             } else {
                 update(session);
             }
         });
+    }
+
+    private void finish(Session session) throws InterruptedException {
+        var query = nodesOff.isEmpty() ? "" : "?off=" + ApiPaths.encode(String.join(",", nodesOff));
+        var response =
+                session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish" + query);
+        int version = response.body().path("version").asInt();
+        session.printSummary(
+                response,
+                () ->
+                        response.body().path("next").isInt()
+                                ? "The update to %s is final. Nodes can no longer be rolled back to an earlier release."
+                                        .formatted(ClusterVersion.releaseOf(version))
+                                : "The update is final. Nodes can no longer be rolled back.");
     }
 
     private void update(Session session) throws IOException, InterruptedException {
@@ -114,6 +139,8 @@ public final class UpdateCommand implements Callable<Integer> {
                 newest.map(Version::directory).orElseGet(UpdateCommand::installationDir))) {
             session.err().println("%s is already running %s.".formatted(node, releaseOfThisCli()));
         } else {
+            UpdateOrder.requirePreviousUpdateIsFinal(
+                    session.client().getIfExists(CLUSTER_VERSION_PATH).map(Response::body));
             new UpdateGuard(session).requireSafeToRestart(node);
             requireVmsCanPause(Optional.of(session.client().get("/vms")), node);
             newest.ifPresent(version -> installedVersions.orElseThrow().setCurrent(version));

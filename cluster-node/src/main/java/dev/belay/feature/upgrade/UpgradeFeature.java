@@ -1,12 +1,14 @@
 package dev.belay.feature.upgrade;
 
 import dev.belay.cluster.version.QemuBuilds;
+import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.os.PeriodicTask;
+import dev.belay.persistence.raft.RaftJournal;
 import dev.belay.replica.ServerInspector;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,17 +23,31 @@ import java.util.function.Supplier;
 public final class UpgradeFeature {
     private UpgradeFeature() {}
 
+    /** Creates the gate, which a node needs before its features start. */
+    public static LowestVersionGate createGate(
+            NodeSettings settings, RaftJournal journal, IntConsumer minVersionRecorder) {
+        return new LowestVersionGate(
+                new GatedCluster(
+                        journal,
+                        settings.nodeDirectory(),
+                        settings.livenessPorts().node(),
+                        minVersionRecorder));
+    }
+
     /**
      * Creates the feature.
      *
      * @param minVersionRecorder writes a cluster version to the data directory; from then on, only
      *     builds that support this version may use the directory
      */
-    public static Feature of(NodeContext node, IntConsumer minVersionRecorder) {
+    public static Feature of(
+            NodeContext node, LowestVersionGate gate, IntConsumer minVersionRecorder) {
+        node.statusSources().addConcernSource(() -> gate.obstacle().stream().toList());
         var upgrader =
                 new VersionUpgrader(
                         node.versions(),
                         node.journal(),
+                        gate,
                         node.settings().duration("cluster.version-after"),
                         () -> !node.model().vms().isEmpty(),
                         node.settings().livenessPorts().node(),

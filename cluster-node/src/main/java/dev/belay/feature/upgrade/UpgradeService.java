@@ -1,6 +1,8 @@
 package dev.belay.feature.upgrade;
 
 import dev.belay.entity.Reply;
+import dev.belay.model.ServerName;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -13,6 +15,9 @@ public interface UpgradeService {
     /**
      * Upgrades the cluster version immediately, if all nodes are up and support the new version.
      * Afterward, no node can go back to a release that lacks this version.
+     *
+     * @param confirmedOff the nodes that an admin knows to be off. A cluster below the lowest
+     *     version need not wait for them, because it cannot remove them.
      */
-    CompletionStage<Reply<UpgradeStatus>> finishUpgrade();
+    CompletionStage<Reply<UpgradeStatus>> finishUpgrade(Set<ServerName> confirmedOff);
 }

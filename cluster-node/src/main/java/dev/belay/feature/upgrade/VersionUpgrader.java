@@ -7,13 +7,19 @@ import dev.belay.cluster.version.NodeVersions;
 import dev.belay.cluster.version.VersionUpgradeTimer;
 import dev.belay.entity.Reply;
 import dev.belay.http.HandlerGroup;
+import dev.belay.model.ServerName;
 import dev.belay.os.FutureFailures;
+import dev.belay.os.Threads;
 import dev.belay.persistence.raft.RaftJournal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import org.slf4j.Logger;
@@ -33,6 +39,7 @@ final class VersionUpgrader implements UpgradeService {
     private final NodeVersions nodeVersions;
 
     private final RaftJournal journal;
+    private final LowestVersionGate gate;
     private final Duration upgradeDelay;
     private final BooleanSupplier hasVms;
     private final int livenessPort;
@@ -53,6 +60,7 @@ final class VersionUpgrader implements UpgradeService {
     VersionUpgrader(
             NodeVersions nodeVersions,
             RaftJournal journal,
+            LowestVersionGate gate,
             Duration upgradeDelay,
             BooleanSupplier hasVms,
             int livenessPort,
@@ -60,6 +68,7 @@ final class VersionUpgrader implements UpgradeService {
         this.nodeVersions = nodeVersions;
 
         this.journal = journal;
+        this.gate = gate;
         this.upgradeDelay = upgradeDelay;
         this.hasVms = hasVms;
         this.livenessPort = livenessPort;
@@ -73,7 +82,7 @@ final class VersionUpgrader implements UpgradeService {
             LOG.info("cluster version is {}", version);
             recordedVersion = version;
         }
-        if (version == ClusterVersion.NEWEST) {
+        if (version == ClusterVersion.NEWEST || version < ClusterVersion.OLDEST) {
             timer = VersionUpgradeTimer.NOT_STARTED;
             return;
         }
@@ -125,8 +134,22 @@ final class VersionUpgrader implements UpgradeService {
     }
 
     @Override
-    public CompletionStage<Reply<UpgradeStatus>> finishUpgrade() {
+    public CompletionStage<Reply<UpgradeStatus>> finishUpgrade(Set<ServerName> confirmedOff) {
+        var unknownNodes =
+                confirmedOff.stream()
+                        .filter(name -> !nodeVersions.nodeNames().contains(name))
+                        .toList();
+        if (!unknownNodes.isEmpty()) {
+            return CompletableFuture.completedFuture(
+                    Reply.conflict(
+                            "The cluster has no node named '%s'"
+                                    .formatted(unknownNodes.getFirst())));
+        }
         int version = journal.clusterVersion();
+        if (version < ClusterVersion.OLDEST) {
+            return CompletableFuture.supplyAsync(
+                    () -> openGate(confirmedOff), Threads.daemon("lowest-version")::start);
+        }
         if (version == ClusterVersion.NEWEST) {
             return CompletableFuture.completedFuture(new Reply.Done<>(upgradeStatus()));
         }
@@ -138,6 +161,23 @@ final class VersionUpgrader implements UpgradeService {
                         () -> upgradeTo(VersionUpgradeTimer.targetVersion(builds.values())))
                 : CompletableFuture.completedFuture(
                         Reply.conflict(NodeVersions.describeBlockingNodes(blockingNodes, builds)));
+    }
+
+    private Reply<UpgradeStatus> openGate(Set<ServerName> confirmedOff) {
+        try {
+            if (gate.tryToOpen(confirmedOff)) {
+                return new Reply.Done<>(upgradeStatus());
+            }
+            return Reply.conflict(
+                    gate.obstacle()
+                            .map(concern -> concern.explanation() + " " + concern.remedy())
+                            .orElse("The cluster version has just changed. Try again"));
+        } catch (ExecutionException | TimeoutException e) {
+            throw new CompletionException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CompletionException(e);
+        }
     }
 
     @Override

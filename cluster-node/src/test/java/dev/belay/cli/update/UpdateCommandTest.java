@@ -52,6 +52,36 @@ class UpdateCommandTest {
         assertThat(restartCount).isZero();
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "1, 1, First update to 0.2.0",
+        "2, 2, First update to 0.3.0",
+        "2, 3, First finish the update to 0.3.0",
+        "3, 3, First update to 0.4.0",
+        "3, 4, First finish the update to 0.4.0",
+        "1, 4, First finish the update to 0.4.0"
+    })
+    void refusesToSkipRelease(
+            int clusterVersion, int supportedVersion, String remedy, @TempDir Path home)
+            throws IOException {
+        installTwoReleases(home);
+        Files.createSymbolicLink(home.resolve("newest"), Path.of("run/0.3.0"));
+        node.cluster.clusterVersion = clusterVersion;
+        node.cluster.supportedVersion = supportedVersion;
+
+        assertThat(runUpdate()).isEqualTo(1);
+        assertThat(err.toString()).contains("Nothing was changed", remedy);
+        assertThat(restartCount).isZero();
+        assertThat(home.resolve("current")).doesNotExist();
+    }
+
+    @Test
+    void refusesNodesThatAreOffWithoutFinish() {
+        assertThat(runUpdate("--off", "bravo")).isEqualTo(1);
+        assertThat(err.toString()).contains("belay update --finish --off bravo");
+        assertThat(restartCount).isZero();
+    }
+
     @Test
     void refusesRollbackWithoutPreviousRelease() {
         assertThat(runUpdate("--back")).isEqualTo(1);
@@ -85,6 +115,7 @@ class UpdateCommandTest {
             Files.createDirectories(home.resolve("run").resolve(release));
         }
         Files.writeString(home.resolve("run/0.2.0/speaks"), "2");
+        node.cluster.clusterVersion = 2;
         Files.createSymbolicLink(home.resolve("previous"), Path.of("run/0.2.0"));
         installedVersions = Optional.of(new InstalledVersions(home));
     }

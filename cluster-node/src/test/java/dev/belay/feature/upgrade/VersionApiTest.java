@@ -24,9 +24,9 @@ class VersionApiTest {
     void finishingUpdateRaisesClusterVersionImmediately() {
         assertThat(node.get("/api/v1/cluster/version").body().toString())
                 .isEqualTo(
-                        "{\"version\":1,\"next\":2,\"since\":\"2026-11-01T12:00:00Z\",\"due\":\"2026-11-01T12:10:00Z\",\"nodes\":["
-                                + "{\"name\":\"alpha\",\"release\":\"0.3\",\"speaks\":[1,2]},"
-                                + "{\"name\":\"beta\",\"release\":\"0.3\",\"speaks\":[1,2]},"
+                        "{\"version\":4,\"next\":5,\"since\":\"2026-11-01T12:00:00Z\",\"due\":\"2026-11-01T12:10:00Z\",\"nodes\":["
+                                + "{\"name\":\"alpha\",\"release\":\"0.5\",\"speaks\":[4,5]},"
+                                + "{\"name\":\"beta\",\"release\":\"0.5\",\"speaks\":[4,5]},"
                                 + "{\"name\":\"witness\",\"release\":null,\"speaks\":[]}],\"clusterId\":\"a\"}");
 
         var response = node.post("/api/v1/cluster/version/finish");
@@ -48,6 +48,17 @@ class VersionApiTest {
                 409,
                 "conflict",
                 "beta runs an older version");
-        assertThat(node.get("/api/v1/cluster/version").body().path("version").asInt()).isEqualTo(1);
+        assertThat(node.get("/api/v1/cluster/version").body().path("version").asInt())
+                .isEqualTo(ClusterVersion.OLDEST);
+    }
+
+    @Test
+    void refusesMalformedListOfNodesThatAreOff() {
+        assertProblem(
+                node.post("/api/v1/cluster/version/finish?off=alpha,,B"),
+                400,
+                "invalid-parameter",
+                "node names");
+        assertThat(node.cluster.clusterVersion).isEqualTo(ClusterVersion.OLDEST);
     }
 }

@@ -20,7 +20,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,11 +29,6 @@ class HardwareApiTest {
     private static final String WINDOWS_FIELDS = ", system: windows, firmware: uefi";
 
     private final TestNode node = new TestNode();
-
-    @BeforeEach
-    void finishClusterUpgrade() {
-        node.cluster.finishUpgrade();
-    }
 
     @AfterEach
     void close() {

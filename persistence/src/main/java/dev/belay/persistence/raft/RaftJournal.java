@@ -47,6 +47,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -110,6 +111,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      */
     private volatile JournalReply.Status lastStatus =
             new JournalReply.Status(0, 0, ClusterVersion.FIRST);
+
+    /** The newest version in a reply from the quorum, which the local copy may not have yet. */
+    private final AtomicInteger confirmedVersion = new AtomicInteger(ClusterVersion.FIRST);
 
     private volatile PeerHints hints = PeerHints.NONE;
     private final AtomicLong progress = new AtomicLong();
@@ -373,7 +377,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         // A joining voter's local copy is still empty, so also consider the status read from the
         // quorum.
         return Math.max(
-                lastStatus.version(),
+                Math.max(lastStatus.version(), confirmedVersion.get()),
                 activeLocalVoter().map(voter -> voter.stateMachine().clusterVersion()).orElse(0));
     }
 
@@ -382,7 +386,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * idempotent, and fails with {@link JournalException.Refused} if a version would be skipped.
      */
     public CompletionStage<Void> upgradeVersion(int version) {
-        return submitExpectingDone(new Command.UpgradeVersion(version));
+        return submitExpectingDone(new Command.UpgradeVersion(version))
+                .thenRun(() -> confirmedVersion.accumulateAndGet(version, Math::max));
     }
 
     // Voters
@@ -762,7 +767,11 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /** Returns the offset of the newest event, as confirmed by a majority. */
     public CompletionStage<Long> readNewestOffset() {
         return read(new Query.Status())
-                .thenApply(reply -> expectReply(JournalReply.Status.class, reply).newestOffset());
+                .thenApply(reply -> {
+                    var status = expectReply(JournalReply.Status.class, reply);
+                    confirmedVersion.accumulateAndGet(status.version(), Math::max);
+                    return status.newestOffset();
+                });
     }
 
     /** Returns events in global order, from the local copy if there is one. */

@@ -16,7 +16,6 @@ import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -73,15 +72,17 @@ class ReleaseCompatibilityTest {
                             ServerState.class.getName(),
                             VmState.class.getName()));
 
-    private static final KryoCodec CODEC =
-            KryoCodec.of(List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes()));
+    private static final List<KryoTypes> TYPES =
+            List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes());
+    private static final KryoCodec CODEC = KryoCodec.of(TYPES);
+    private static final RecordFormats FORMATS = TypeTable.of(TYPES).formats();
     private static final int SAMPLES_PER_TYPE = 300;
+
+    /** The messages that the previous release sends only below its newest cluster version. */
+    private static final Set<String> RETIRED_MANIFESTS = Set.of("node.BackUp");
 
     private static Node previousReleaseNode;
     private static Node currentNode;
-
-    /** Describes a record type that may gain components in later cluster versions. */
-    private record ExtensibleRecord(Object defaults, int originalComponentCount) {}
 
     private record ClassNames(String serializer, List<String> registrars, List<String> states) {}
 
@@ -90,8 +91,7 @@ class ReleaseCompatibilityTest {
             ClassLoader classLoader,
             ClassNames names,
             ActorSystem system,
-            SerializerWithStringManifest serializer,
-            Map<Class<?>, ExtensibleRecord> extensibleRecords)
+            SerializerWithStringManifest serializer)
             implements AutoCloseable {
         static Node of(ClassLoader classLoader, ClassNames names)
                 throws ReflectiveOperationException {
@@ -111,12 +111,7 @@ class ReleaseCompatibilityTest {
                             .loadClass(names.serializer())
                             .getConstructor(ExtendedActorSystem.class)
                             .newInstance(system);
-            return new Node(
-                    classLoader,
-                    names,
-                    system,
-                    (SerializerWithStringManifest) serializer,
-                    new HashMap<>());
+            return new Node(classLoader, names, system, (SerializerWithStringManifest) serializer);
         }
 
         /**
@@ -159,30 +154,9 @@ class ReleaseCompatibilityTest {
                     typesByKey.put(manifest, (Class<?>) arguments[2]);
                 }
                 case Class<?> type -> typesByKey.put(id, type);
-                case Record defaults -> {
-                    typesByKey.put(id, defaults.getClass());
-                    extensibleRecords.put(
-                            defaults.getClass(),
-                            new ExtensibleRecord(defaults, (int) arguments[2]));
-                }
+                case Record defaults -> typesByKey.put(id, defaults.getClass());
                 default -> {}
             }
-        }
-
-        /**
-         * Returns the value with defaults in all components that were added after the first cluster
-         * version.
-         */
-        Object withoutAddedComponents(Object value) {
-            var extensible = extensibleRecords.get(value.getClass());
-            if (extensible == null) {
-                return value;
-            }
-            var layout = RecordLayout.of(value.getClass());
-            var values = layout.values(extensible.defaults());
-            System.arraycopy(
-                    layout.values(value), 0, values, 0, extensible.originalComponentCount());
-            return layout.create(values);
         }
 
         RandomValueGenerator valueGenerator() throws ReflectiveOperationException {
@@ -221,7 +195,7 @@ class ReleaseCompatibilityTest {
     void previousReleaseReadsValuesFromCurrentBuild() throws Exception {
         assertThat(roundTripFailures(currentNode, previousReleaseNode))
                 .as(
-                        "declare new types and components in a KryoTypes with since(…) or extensible(…)")
+                        "declare new types in a KryoTypes with since(…), and new components with @Since")
                 .isEmpty();
     }
 
@@ -238,19 +212,22 @@ class ReleaseCompatibilityTest {
         var failures = new TreeMap<String, String>();
         var generator = from.valueGenerator();
         for (var registration : from.registeredTypes().entrySet()) {
-            if (!(registration.getKey() instanceof String manifest)) {
+            if (!(registration.getKey() instanceof String manifest)
+                    || RETIRED_MANIFESTS.contains(manifest)) {
                 continue;
             }
             int sentCount = 0;
             for (int i = 0; i < SAMPLES_PER_TYPE; i++) {
                 // The previous release can read a value only if the components added since that
-                // release have their defaults. That is rare in random values, so reset all added
-                // components in half of the samples.
+                // release have their implied values. That is rare in random values, so reset them
+                // in
+                // half of the samples.
                 var value =
-                        i % 2 == 0
+                        i % 2 == 0 || from != currentNode
                                 ? generator.generate(registration.getValue())
                                 : generator.generate(
-                                        registration.getValue(), from::withoutAddedComponents);
+                                        registration.getValue(),
+                                        ReleaseCompatibilityTest::withoutNewAdditions);
                 if (from != currentNode || requiredVersion(value) <= ClusterVersion.OLDEST) {
                     sentCount++;
                     roundTripError(from, to, value)
@@ -263,6 +240,14 @@ class ReleaseCompatibilityTest {
             }
         }
         return failures;
+    }
+
+    private static Object withoutNewAdditions(Object record) {
+        var format = FORMATS.formatOf(record.getClass());
+        var values = format.defaults();
+        int releasedCount = format.layout().countInVersion(ClusterVersion.OLDEST);
+        System.arraycopy(format.layout().values(record), 0, values, 0, releasedCount);
+        return format.create(values, releasedCount);
     }
 
     private static int requiredVersion(Object value) {
