@@ -87,7 +87,12 @@ final class RecordFormat {
 
     /** Returns a new array, to be overwritten with the components that the data has. */
     Object[] defaults() {
-        return defaults.clone();
+        // Unlike clone(), this is compiled inline by the only JIT compiler that a node uses.
+        var values = new Object[defaults.length];
+        if (isExtensible || layout.hasAdditions()) {
+            System.arraycopy(defaults, 0, values, 0, values.length);
+        }
+        return values;
     }
 
     /** Creates a record from {@link #defaults} in which the first components were overwritten. */

@@ -222,20 +222,26 @@ final class TypeTable implements KryoTypes.Registry {
      */
     Optional<String> manifestToWrite(Object object) {
         var wire = toWireValue(object);
-        var type = wire.value().getClass();
-        var legacyManifest = legacyManifestsByClass.get(type);
-        if (wire.manifest() == null
-                || (legacyManifest == null && !versionRequirements.hasSeveralLayouts(type))) {
-            return Optional.ofNullable(wire.manifest());
+        var manifest = wire.manifest();
+        if (manifest == null) {
+            return Optional.empty();
+        }
+        var legacyManifest = legacyManifestsByClass.get(wire.value().getClass());
+        if (legacyManifest == null) {
+            return Optional.of(
+                    withSuffix(manifest, versionRequirements.layoutVersion(wire.value())));
         }
         var required = versionRequirements.inspect(wire.value());
-        if (legacyManifest != null && required.clusterVersion() == ClusterVersion.FIRST) {
-            return Optional.of(legacyManifest);
-        }
         return Optional.of(
-                required.layoutVersion() == ClusterVersion.FIRST
-                        ? wire.manifest()
-                        : wire.manifest() + LAYOUT_SEPARATOR + required.layoutVersion());
+                required.clusterVersion() == ClusterVersion.FIRST
+                        ? legacyManifest
+                        : withSuffix(manifest, required.layoutVersion()));
+    }
+
+    private static String withSuffix(String manifest, int layoutVersion) {
+        return layoutVersion == ClusterVersion.FIRST
+                ? manifest
+                : manifest + LAYOUT_SEPARATOR + layoutVersion;
     }
 
     /** Returns the lowest cluster version in which all nodes can read the object. */

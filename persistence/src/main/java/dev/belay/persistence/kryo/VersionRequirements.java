@@ -45,13 +45,21 @@ final class VersionRequirements {
     }
 
     Result inspect(Object value) {
-        var inspection = new Inspection();
+        var inspection = new Inspection(false);
         inspection.visit(value);
         return new Result(inspection.clusterVersion, inspection.layoutVersion);
     }
 
-    /** Returns false if all values of the type have the first layout, and need no inspection. */
-    boolean hasSeveralLayouts(Class<?> type) {
+    /**
+     * Returns the same as {@link #inspect}, but skips the records that cannot affect the layout.
+     */
+    int layoutVersion(Object value) {
+        var inspection = new Inspection(true);
+        inspection.visit(value);
+        return inspection.layoutVersion;
+    }
+
+    private boolean hasSeveralLayouts(Class<?> type) {
         var known = hasSeveralLayouts.get(type);
         return known != null
                 ? known
@@ -102,12 +110,19 @@ final class VersionRequirements {
 
     /** Runs for most messages, so it uses loops instead of streams. */
     private final class Inspection {
+        private final boolean isOnlyForLayout;
         private int clusterVersion = ClusterVersion.FIRST;
         private int layoutVersion = ClusterVersion.FIRST;
 
+        Inspection(boolean isOnlyForLayout) {
+            this.isOnlyForLayout = isOnlyForLayout;
+        }
+
         void visit(@Nullable Object value) {
             if (value instanceof Record record) {
-                visitRecord(record);
+                if (!isOnlyForLayout || hasSeveralLayouts(record.getClass())) {
+                    visitRecord(record);
+                }
             } else if (value instanceof Enum<?> constant) {
                 require(constant.getDeclaringClass());
                 require(constant);
