@@ -11,7 +11,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "belay bench",
         mixinStandardHelpOptions = true,
-        description = "Benchmark Belay on this machine. All benchmarks except scale require root.",
+        description =
+                "Benchmark Belay on this machine. All benchmarks except scale and serialization require root.",
         subcommands = {
             FailoverBench.class,
             CostBench.class,
@@ -20,6 +21,7 @@ import picocli.CommandLine.Spec;
             LinkBench.class,
             RestoreBench.class,
             ScaleBench.class,
+            SerializationBench.class,
             StorageBench.class,
             WorkloadBench.class
         })
