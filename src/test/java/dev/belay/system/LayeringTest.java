@@ -92,7 +92,7 @@ class LayeringTest {
                 "importer",
                 "config spec",
                 "http qemu tunnel health installed",
-                "tls backup",
+                "tls backup format",
                 "job",
                 "input persistence",
                 "admin",

@@ -64,8 +64,8 @@ class SerializationTest {
                                 new Class<?>[] {KryoTypes.Registry.class},
                                 (_, _, args) -> {
                                     // Only the registry methods for persisted and message types
-                                    // take a manifest string as their second argument.
-                                    if (args[1] instanceof String) {
+                                    // take an ID and then a manifest string.
+                                    if (args[0] instanceof Integer && args[1] instanceof String) {
                                         types.add((Class<?>) args[2]);
                                     }
                                     return null;

@@ -125,7 +125,11 @@ public final class LockstepSync {
                         peerAddress.host(),
                         peerAddress.migrationPort(),
                         peerAddress.nbdPort(),
-                        peerAddress.relay().orElseThrow().nics()),
+                        peerAddress.relay().orElseThrow().nics().stream()
+                                .map(nic ->
+                                        new RelayOptions.SecondaryNic(
+                                                nic.input(), nic.output(), nic.marker()))
+                                .toList()),
                 throwIfAborted);
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.qemu.relay;
 
-import dev.belay.model.PairAddress.SecondaryNic;
 import dev.belay.os.ClassPath;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -39,6 +38,9 @@ public record RelayOptions(
                     "-XX:-UsePerfData",
                     "--enable-native-access=ALL-UNNAMED",
                     SendQueue.JVM_OPTION);
+
+    /** The ports of one NIC. The relay's process cannot load the model's record for them. */
+    public record SecondaryNic(int input, int output, int marker) {}
 
     /** Returns the command that starts a relay from the same JDK and build as this process. */
     public List<String> command() {

@@ -2,7 +2,6 @@ package dev.belay.qemu.relay;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.PairAddress.SecondaryNic;
 import dev.belay.qemu.lockstep.RelayProcess;
 import java.io.Closeable;
 import java.io.IOException;
@@ -62,7 +61,7 @@ class RelayTest {
                                 .bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0)));
         int port = server.socket().getLocalPort();
         var files = new RelayFiles(directory);
-        var nic = new SecondaryNic(port, port, port);
+        var nic = new RelayOptions.SecondaryNic(port, port, port);
         relay = new RelayProcess(files);
         relay.start(
                 new RelayOptions(

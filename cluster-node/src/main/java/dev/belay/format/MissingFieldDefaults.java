@@ -1,4 +1,4 @@
-package dev.belay.qemu.host;
+package dev.belay.format;
 
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.BeanDescription;
@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
 import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.persistence.kryo.ModelTypes;
 import dev.belay.persistence.kryo.RecordFormats;
 import java.io.IOException;
 
@@ -16,15 +17,19 @@ import java.io.IOException;
  * Supplies the fields that are missing from a JSON file written by an earlier version. Jackson
  * would otherwise set them to null. They get the same values as in older Kryo data.
  */
-final class MissingFieldDefaults extends BeanDeserializerModifier {
+public final class MissingFieldDefaults extends BeanDeserializerModifier {
     private static final long serialVersionUID = 1;
 
     private final transient ObjectMapper mapper;
-    private final transient RecordFormats formats;
+    private final transient RecordFormats formats = RecordFormats.of(new ModelTypes());
 
-    MissingFieldDefaults(ObjectMapper mapper, RecordFormats formats) {
+    /**
+     * Creates the modifier.
+     *
+     * @param mapper converts the default values to JSON, and must not use this modifier
+     */
+    public MissingFieldDefaults(ObjectMapper mapper) {
         this.mapper = mapper;
-        this.formats = formats;
     }
 
     @Override
