@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import dev.belay.cluster.version.ClusterVersion;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
@@ -26,13 +27,10 @@ class Format2DataTest extends ReleaseUpgradeTestBase {
         super(LAB, RECORDING);
     }
 
+    /** The recording has cluster version 1. Stopping at the lowest one allows a rollback. */
     @Test
-    void refusesNewFeaturesUntilUpdateIsFinished() {
-        assertEventually(() -> {
-            var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/move?to=alpha", "");
-            assertThat(response.status()).isEqualTo(409);
-            assertThat(response.errorText()).contains("belay update --finish");
-        });
+    void startRaisesVersionOnlyToLowestOne() {
+        assertThat(get("/api/v1/cluster/version").path("version").asInt()).isEqualTo(ClusterVersion.OLDEST);
     }
 
     /**

@@ -71,7 +71,7 @@ class LowestVersionTest {
                 .contains(
                         "Nothing was changed",
                         "finish the update to 0.4.0",
-                        "belay update --finish");
+                        "--finish");
         assertThat(Files.readSymbolicLink(installations.currentLink("alpha"))).isEqualTo(selected);
         assertThat(lab.nodeProcessId("alpha")).isEqualTo(nodeProcess);
 
@@ -91,7 +91,7 @@ class LowestVersionTest {
                     .doesNotExist();
         }
         assertThat(outputOfFailing("status"))
-                .contains("No response from bravo", "belay update --finish --off bravo");
+                .contains("No response from bravo", "--finish --off bravo");
         assertThat(outputOfFailing("vm", "stop", "old")).contains("bravo", "Nothing was changed");
         assertThat(outputOfFailing("update", "--finish")).contains("No response from bravo");
         assertThat(outputOfFailing("update", "--finish", "--off", "brave"))

@@ -145,11 +145,9 @@ final class VersionUpgrader implements UpgradeService {
                             "The cluster has no node named '%s'"
                                     .formatted(unknownNodes.getFirst())));
         }
-        int version = journal.clusterVersion();
-        if (version < ClusterVersion.OLDEST) {
-            return CompletableFuture.supplyAsync(
-                    () -> openGate(confirmedOff), Threads.daemon("lowest-version")::start);
-        }
+        if (gate.obstacle().isPresent()) {
+ return CompletableFuture.supplyAsync(() -> openGate(confirmedOff), Threads.daemon("lowest-version")::start); }
+ int version = journal.clusterVersion();
         if (version == ClusterVersion.NEWEST) {
             return CompletableFuture.completedFuture(new Reply.Done<>(upgradeStatus()));
         }
