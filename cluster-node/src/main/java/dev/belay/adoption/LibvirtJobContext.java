@@ -9,6 +9,7 @@ import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.replica.EligibilityReport;
@@ -113,7 +114,10 @@ public record LibvirtJobContext(
             throw refusal(
                     "No other server could run the VM. "
                             + reasons
-                            + (reasons.contains("file for disk") && !spec.runsOnXen()
+                            + (spec.disks().stream()
+                                                    .anyMatch(
+                                                            disk -> disk.kind() == DiskKind.SHARED)
+                                            && !spec.runsOnXen()
                                     ? " If the disks are local to this server, adopt the VM with --mirror."
                                     : ""));
         }

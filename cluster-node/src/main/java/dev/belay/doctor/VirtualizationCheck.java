@@ -65,7 +65,7 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         return KvmCheck.of(qemu.qemuBinary())
                 .map(check ->
                         check.bootAndFindFailure()
-                                .map(reason -> brokenKvmFinding(reason, settingThatRequiresKvm))
+                                .map(failure -> brokenKvmFinding(failure, settingThatRequiresKvm))
                                 .orElseGet(
                                         () -> evaluateDeviceAccess(state, settingThatRequiresKvm)))
                 .orElse(
@@ -75,7 +75,9 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                                 "To fetch both and test KVM, run: belay demo --accel kvm"));
     }
 
-    static Finding brokenKvmFinding(String reason, Optional<String> settingThatRequiresKvm) {
+    static Finding brokenKvmFinding(
+            KvmCheck.Failure failure, Optional<String> settingThatRequiresKvm) {
+        var reason = failure.reason();
         var remedy =
                 "If this machine is a VM, enable nested virtualization on its host. Otherwise check dmesg for KVM errors.";
         return settingThatRequiresKvm
@@ -88,7 +90,7 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                         Finding.degraded(
                                 SUBJECT,
                                 reason
-                                        + (KvmCheck.provesKvmIsBroken(reason)
+                                        + (failure.provesKvmIsBroken()
                                                 ? ", so VMs run under emulation, which is many times slower."
                                                 : ", so VMs may fail to start."),
                                 remedy));

@@ -21,7 +21,7 @@ public final class LocalKvm {
                 QemuSettings.findProgram(
                         System.getenv().getOrDefault("BELAY_QEMU", ""), "qemu-system-x86_64");
         return KvmCheck.of(qemu)
-                .map(KvmCheck::bootAndFindFailure)
+                .map(check -> check.bootAndFindFailure().map(KvmCheck.Failure::reason))
                 .orElse(Optional.of("QEMU or the test guest is missing"));
     }
 }

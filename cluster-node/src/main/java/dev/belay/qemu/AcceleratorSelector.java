@@ -71,20 +71,20 @@ final class AcceleratorSelector {
                 return Optional.empty();
             }
             var failure = check.get().bootAndFindFailure();
-            if (failure.isPresent() && !KvmCheck.provesKvmIsBroken(failure.get())) {
+            if (failure.isPresent() && !failure.get().provesKvmIsBroken()) {
                 log.error(
                         "{}. The server may be overloaded, so VMs use KVM anyway. See belay doctor",
-                        failure.get());
+                        failure.get().reason());
                 return Optional.empty();
             }
             if (failure.isPresent()) {
                 log.error(
                         "{}. {}. See belay doctor",
-                        failure.get(),
+                        failure.get().reason(),
                         isEmulationAllowed()
                                 ? "VMs run under emulation, which is many times slower"
                                 : "VMs will probably hang");
-                return failure;
+                return failure.map(KvmCheck.Failure::reason);
             }
             Files.createDirectories(settings.runDir());
             Files.writeString(successMarker, "");

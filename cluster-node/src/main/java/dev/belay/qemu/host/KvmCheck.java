@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  */
 public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     public static final Path DEVICE = Path.of("/dev/kvm");
-    private static final String NO_PROGRESS = "it made no progress";
+
     private static final String READY_MARKER = "BELAY-GUEST READY";
     private static final Pattern KVM_ERROR =
             Pattern.compile("(KVM internal error|KVM: entry failed|error: kvm run failed).*");
@@ -38,6 +38,13 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     private static final Duration MAX_CPU_TIME_WITHOUT_OUTPUT = Duration.ofSeconds(5);
 
     private static final Duration BOOT_TIMEOUT = Duration.ofSeconds(60);
+
+    /**
+     * A failed boot.
+     *
+     * @param provesKvmIsBroken false if a lack of memory or CPU time may be the cause
+     */
+    public record Failure(String reason, boolean provesKvmIsBroken) {}
 
     public static boolean canOpenDevice() {
         try (var _ = FileChannel.open(DEVICE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
@@ -60,10 +67,10 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     }
 
     /**
-     * Boots the guest and returns an error message if the boot fails. This method blocks for
-     * several seconds.
+     * Boots the guest and returns the failure if the boot fails. This method blocks for several
+     * seconds.
      */
-    public Optional<String> bootAndFindFailure() {
+    public Optional<Failure> bootAndFindFailure() {
         // timeout(1) terminates a stuck guest even if this process is killed.
         var command =
                 new ArrayList<>(
@@ -87,7 +94,11 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
             var process = Tool.of(command).spawn();
             try {
                 return awaitBoot(process)
-                        .map("/dev/kvm opens, but cannot run the test guest (%s)"::formatted);
+                        .map(failure ->
+                                new Failure(
+                                        "/dev/kvm opens, but cannot run the test guest (%s)"
+                                                .formatted(failure.reason()),
+                                        failure.provesKvmIsBroken()));
             } finally {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);
                 process.destroy();
@@ -97,16 +108,8 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         }
     }
 
-    /**
-     * Returns true if a message from {@link #bootAndFindFailure} shows that KVM is broken. Other
-     * failures may be due to a lack of memory or CPU time.
-     */
-    public static boolean provesKvmIsBroken(String failure) {
-        return failure.contains(NO_PROGRESS) || KVM_ERROR.matcher(failure).find();
-    }
-
     /** Returns the reason why the boot failed, or empty if it succeeded. */
-    private static Optional<String> awaitBoot(Process process) throws IOException {
+    private static Optional<Failure> awaitBoot(Process process) throws IOException {
         var stream = process.getInputStream();
         var output = new StringBuilder();
         var cpuTimeAtLastOutput = Duration.ZERO;
@@ -125,23 +128,28 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
             if (output.indexOf(READY_MARKER) >= 0) {
                 return Optional.empty();
             } else if (kvmError.find()) {
-                return Optional.of(kvmError.group());
+                return Optional.of(new Failure(kvmError.group(), true));
             } else if (startedAt.isOlderThan(BOOT_TIMEOUT)) {
                 return Optional.of(
-                        "it did not boot within %d s".formatted(BOOT_TIMEOUT.toSeconds()));
+                        new Failure(
+                                "it did not boot within %d s".formatted(BOOT_TIMEOUT.toSeconds()),
+                                false));
             } else if (hasExited) {
                 return Optional.of(
-                        "QEMU exited: "
-                                + output.toString()
-                                        .strip()
-                                        .lines()
-                                        .reduce("no output", (_, last) -> last));
+                        new Failure(
+                                "QEMU exited: "
+                                        + output.toString()
+                                                .strip()
+                                                .lines()
+                                                .reduce("no output", (_, last) -> last),
+                                false));
             } else if (cpuTime.minus(cpuTimeAtLastOutput).compareTo(MAX_CPU_TIME_WITHOUT_OUTPUT)
                     > 0) {
                 return Optional.of(
-                        NO_PROGRESS
-                                + " in %d s of CPU time"
-                                        .formatted(MAX_CPU_TIME_WITHOUT_OUTPUT.toSeconds()));
+                        new Failure(
+                                "it made no progress in %d s of CPU time"
+                                        .formatted(MAX_CPU_TIME_WITHOUT_OUTPUT.toSeconds()),
+                                true));
             }
         }
         throw new InterruptedIOException("interrupted");

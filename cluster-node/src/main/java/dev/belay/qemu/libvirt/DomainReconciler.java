@@ -13,6 +13,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -105,10 +106,11 @@ public final class DomainReconciler {
         try (domain) {
             // Read again under the lock: the VM may have been adopted or released meanwhile.
             var spec = adoptedVms.get().get(uuid);
+            var hasTriedStart = new AtomicBoolean();
             var problem =
                     spec == null
                             ? libvirtError.or(() -> captureError(domain::unclaimAndRemove))
-                            : captureError(() -> claimDefineAndTest(domain, spec));
+                            : captureError(() -> claimDefineAndTest(domain, spec, hasTriedStart));
             int consecutiveFailures =
                     lastAttempts.containsKey(uuid)
                             ? lastAttempts.get(uuid).consecutiveFailures()
@@ -116,7 +118,7 @@ public final class DomainReconciler {
             var delay =
                     spec == null
                             ? RETRY_INTERVAL
-                            : problem.map(reason -> retryDelay(reason, consecutiveFailures))
+                            : problem.map(_ -> retryDelay(hasTriedStart.get(), consecutiveFailures))
                                     .orElse(RETEST_INTERVAL);
             lastAttempts.put(
                     uuid,
@@ -138,7 +140,8 @@ public final class DomainReconciler {
         }
     }
 
-    private void claimDefineAndTest(LockedDomain domain, VmSpec spec) throws IOException {
+    private void claimDefineAndTest(LockedDomain domain, VmSpec spec, AtomicBoolean hasTriedStart)
+            throws IOException {
         // Claim the domain even if this server cannot run the VM. Otherwise libvirt could start the
         // VM from an old definition.
         domain.claim(spec, true);
@@ -153,12 +156,13 @@ public final class DomainReconciler {
         boolean lastTrialSucceeded =
                 TrialStart.lastResult(spec.adopted().orElseThrow()).equals(Optional.of(""));
         if (!isRunningLocally.test(spec.name()) && !(lastTrialSucceeded && hasThirdPartyHooks())) {
+            hasTriedStart.set(true);
             TrialStart.run(domain, spec, tpmLauncher);
         }
     }
 
-    private static Duration retryDelay(String problem, int consecutiveFailures) {
-        return problem.startsWith(TrialStart.FAILURE_PREFIX) && hasThirdPartyHooks()
+    private static Duration retryDelay(boolean hasTriedStart, int consecutiveFailures) {
+        return hasTriedStart && hasThirdPartyHooks()
                 ? RETRY_INTERVAL.multipliedBy(
                         1L << Math.min(consecutiveFailures, MAX_BACKOFF_DOUBLINGS))
                 : RETRY_INTERVAL;

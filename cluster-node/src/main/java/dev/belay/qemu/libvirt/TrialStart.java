@@ -22,7 +22,7 @@ import java.util.stream.IntStream;
  * block.
  */
 public final class TrialStart {
-    static final String FAILURE_PREFIX = "The trial start failed. ";
+    private static final String FAILURE_PREFIX = "The trial start failed. ";
     private static final Path RESULTS_DIR = Path.of("/run/belay-libvirt");
     private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(5);
 

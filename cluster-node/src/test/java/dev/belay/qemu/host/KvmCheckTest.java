@@ -21,7 +21,7 @@ class KvmCheckTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private Optional<String> bootAndFindFailure(String fakeQemuScript) {
+    private Optional<KvmCheck.Failure> bootAndFindFailure(String fakeQemuScript) {
         return new KvmCheck(
                         TestProgram.writeScript(
                                 dir.resolve("qemu"), "#!/bin/sh\n" + fakeQemuScript),
@@ -45,15 +45,14 @@ class KvmCheckTest {
 
     @Test
     void reportsFailureIfQemuExitsOrHangsOrHitsKvmError() {
-        assertThat(bootAndFindFailure("echo failed to set MSR; exit 1").orElseThrow())
-                .contains("exited: failed to set MSR")
-                .matches(reason -> !KvmCheck.provesKvmIsBroken(reason));
-        assertThat(
-                        bootAndFindFailure("echo KVM internal error. Suberror: 1; exec sleep 600")
-                                .orElseThrow())
-                .contains("Suberror: 1");
-        assertThat(bootAndFindFailure("while :; do :; done").orElseThrow())
-                .contains("no progress")
-                .matches(KvmCheck::provesKvmIsBroken);
+        assertFailure("echo failed to set MSR; exit 1", "exited: failed to set MSR", false);
+        assertFailure("echo KVM internal error. Suberror: 1; exec sleep 600", "Suberror: 1", true);
+        assertFailure("while :; do :; done", "no progress", true);
+    }
+
+    private void assertFailure(String fakeQemuScript, String reason, boolean provesKvmIsBroken) {
+        var failure = bootAndFindFailure(fakeQemuScript).orElseThrow();
+        assertThat(failure.reason()).contains(reason);
+        assertThat(failure.provesKvmIsBroken()).as(reason).isEqualTo(provesKvmIsBroken);
     }
 }
