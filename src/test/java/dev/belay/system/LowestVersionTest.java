@@ -65,15 +65,20 @@ class LowestVersionTest {
         assertThat(version()).isEqualTo(ClusterVersion.FIRST);
         assertThat(isConfined("old")).isFalse();
 
+        var bootId = guest.bootId();
         var selected = Files.readSymbolicLink(installations.currentLink("alpha"));
         long nodeProcess = lab.nodeProcessId("alpha");
         assertThat(outputOfFailing("update"))
-                .contains(
-                        "Nothing was changed",
-                        "finish the update to 0.4.0",
-                        "--finish");
+                .contains("Nothing was changed", "finish the update to 0.4.0", "--finish");
         assertThat(Files.readSymbolicLink(installations.currentLink("alpha"))).isEqualTo(selected);
         assertThat(lab.nodeProcessId("alpha")).isEqualTo(nodeProcess);
+
+        installations.select("witness", "newest");
+        lab.crashNodeProcess("witness");
+        awaitWaiting("witness");
+        assertThat(Script.run(installations.belay(lab, "witness", List.of("update", "--back"))))
+                .contains("restarted with 0.4.0");
+        assertThat(guest.bootId()).isEqualTo(bootId);
 
         // A new container image gets past that check.
         STARTED_NODES.forEach(lab::cutPower);
@@ -81,17 +86,10 @@ class LowestVersionTest {
             installations.select(node, "newest");
             lab.start(node);
         }
-        for (var node : STARTED_NODES) {
-            await().atMost(ClusterDriver.TIMEOUT)
-                    .ignoreExceptions()
-                    .untilAsserted(() ->
-                            assertThat(get(node, "health/ready").path("why").asText())
-                                    .contains("version is too old"));
-            assertThat(lab.dataDirectory(node).resolve(RequiredClusterVersion.FILE_NAME))
-                    .doesNotExist();
-        }
+        STARTED_NODES.forEach(this::awaitWaiting);
         assertThat(outputOfFailing("status"))
-                .contains("No response from bravo", "--finish --off bravo");
+                .contains("No response from bravo", "--finish --off bravo")
+                .doesNotContain("quorum", "recover");
         assertThat(outputOfFailing("vm", "stop", "old")).contains("bravo", "Nothing was changed");
         assertThat(outputOfFailing("update", "--finish")).contains("No response from bravo");
         assertThat(outputOfFailing("update", "--finish", "--off", "brave"))
@@ -107,6 +105,16 @@ class LowestVersionTest {
         assertThat(guest.diskLineCount()).isEqualTo(1);
         assertThat(version()).isEqualTo(ClusterVersion.OLDEST);
         assertThat(isConfined("old")).isTrue();
+    }
+
+    private void awaitWaiting(String node) {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(get(node, "health/ready").path("why").asText())
+                                .contains("version is too old"));
+        assertThat(lab.dataDirectory(node).resolve(RequiredClusterVersion.FILE_NAME))
+                .doesNotExist();
     }
 
     /** A lab starts all its nodes, so this erases what they have stored. */

@@ -58,4 +58,16 @@ public interface ClusterReader {
 
     /** Returns whether the cluster version allows the feature. It is false until that is known. */
     boolean supports(ClusterFeature feature);
+
+    /**
+     * Returns why the other nodes cannot be sent the value yet, such as a VM specification with a
+     * new field. Requests to entities are checked automatically, but queries to servers are not.
+     */
+    Optional<String> unsupportedReason(Object value);
+
+    /**
+     * Returns why this node stays out of the cluster (safety rule 45). It then knows nothing about
+     * the other nodes and the VMs, and would wrongly report them as down.
+     */
+    Optional<Concern> exclusion();
 }

@@ -28,6 +28,7 @@ import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.List;
 import java.util.Locale;
@@ -74,6 +75,17 @@ record ClusterStatusReader(
     @Override
     public boolean supports(ClusterFeature feature) {
         return feature.isAvailableAt(versions.clusterVersion());
+    }
+
+    @Override
+    public Optional<String> unsupportedReason(Object value) {
+        return versions.featureUnavailableReason(
+                KryoSerializer.codec(versions.system()).requiredVersion(value));
+    }
+
+    @Override
+    public Optional<Concern> exclusion() {
+        return versionGate.obstacle();
     }
 
     @Override
@@ -189,8 +201,7 @@ record ClusterStatusReader(
                     "no quorum: a majority of the voting nodes must be up and connected");
         }
         var startupReason =
-                versionGate
-                        .obstacle()
+                exclusion()
                         .map(_ -> "the cluster version is too old. Run belay status for the remedy")
                         .or(startup::notReadyReason);
         if (startupReason.isPresent()) {

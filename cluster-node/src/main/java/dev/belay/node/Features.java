@@ -58,7 +58,7 @@ final class Features {
 
     private final NodeContext node;
     private final AccountCache accountCache;
-    private final LowestVersionGate versionGate;
+
     private final Consumer<PeriodicTask> taskStarter;
     private final List<Feature> features = new ArrayList<>();
 
@@ -83,12 +83,9 @@ final class Features {
             Runnable leaveCluster) {}
 
     private Features(
-            NodeContext node,
-            AccountCache accountCache,
-            LowestVersionGate versionGate,
-            Consumer<PeriodicTask> taskStarter) {
+            NodeContext node, AccountCache accountCache, Consumer<PeriodicTask> taskStarter) {
         this.node = node;
-        this.versionGate = versionGate;
+
         this.accountCache = accountCache;
         this.taskStarter = taskStarter;
     }
@@ -101,12 +98,13 @@ final class Features {
     static void start(
             NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskStarter) {
         var accountCache = new AccountCache(node, dependencies.accountsListener());
-        new Features(node, accountCache, dependencies.versionGate(), taskStarter)
-                .start(dependencies);
+        new Features(node, accountCache, taskStarter).start(dependencies);
     }
 
     private void start(Dependencies dependencies) {
-        addAndStart(UpgradeFeature.of(node, versionGate, dependencies.versionRecorder()));
+        addAndStart(
+                UpgradeFeature.of(
+                        node, dependencies.versionGate(), dependencies.versionRecorder()));
         addAndStart(
                 MembershipFeature.of(
                         node, dependencies.restartNode(), dependencies.leaveCluster()));
@@ -172,7 +170,7 @@ final class Features {
                         .flatMap(feature -> feature.resources().apply(api).stream())
                         .toList(),
                 new LowestVersionGuard(
-                        new AccessControl(api, accountCache), versionGate::obstacle));
+                        new AccessControl(api, accountCache), node.reader()::exclusion));
     }
 
     private void startApiServer(Endpoint endpoint) {

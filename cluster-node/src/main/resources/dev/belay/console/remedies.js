@@ -34,7 +34,7 @@ const onCluster = (key) => () => act(clusterOrders[key]());
 const onVm = (order, name) => act(order(name), name ? undefined : 'vms');
 
 /** These need root on a particular machine, often while the cluster is down, so no page can run them. */
-const SERVER_ONLY = ['doctor', 'join', 'init', 'node', 'login', 'update', 'cluster recover', 'cluster set-address', 'vm adopt', 'vm backup verify'];
+const SERVER_ONLY = ['doctor', 'join', 'init', 'node', 'login', 'update', 'update --finish --off', 'cluster recover', 'cluster set-address', 'vm adopt', 'vm backup verify'];
 
 /** @type {Record<string, Remedy>} */
 const REMEDIES = {

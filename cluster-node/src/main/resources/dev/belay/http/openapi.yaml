@@ -1684,8 +1684,8 @@ paths:
       x-role: admin
       summary: 'Raise the cluster version now. All nodes must be up and updated, and rollback is no longer possible'
       description: >-
-        Below the lowest version that this release supports, this is the only change that a node accepts, and it raises
-        the version only to that one.
+        Below the lowest version that this release supports, a node refuses all other operations on the cluster
+        with `not-ready`, and this one raises the version only to the lowest.
       parameters:
         - {name: 'off', in: query, schema: {type: string}, example: 'alpha,bravo', description: 'Nodes that you have confirmed to be switched off, separated by commas. A cluster below the lowest version then does not wait for them. Has no effect at other versions'}
       responses:

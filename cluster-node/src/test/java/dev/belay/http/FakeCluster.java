@@ -87,6 +87,7 @@ import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.feature.status.MetricsResource;
 import dev.belay.feature.status.StatusFeature;
+import dev.belay.feature.upgrade.LowestVersionGuard;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.upgrade.UpgradeService;
 import dev.belay.feature.upgrade.UpgradeStatus;
@@ -211,6 +212,11 @@ public final class FakeCluster
 
     /** The newest cluster version of the build that the servers run. */
     public volatile int supportedVersion = ClusterVersion.NEWEST;
+
+    /** Makes every value count as too new for the cluster version. */
+    public volatile Optional<String> unsupportedReason = Optional.empty();
+
+    public volatile Optional<Concern> exclusion = Optional.empty();
 
     public volatile boolean betaRunsOldRelease;
     volatile boolean shouldFailLookups;
@@ -758,6 +764,9 @@ public final class FakeCluster
 
     @Override
     public CompletionStage<Reply<UpgradeStatus>> finishUpgrade(Set<ServerName> confirmedOff) {
+        if (exclusion.isPresent() && confirmedOff.isEmpty()) {
+            return CompletableFuture.completedFuture(Reply.conflict("a node is in the way"));
+        }
         if (betaRunsOldRelease) {
             return CompletableFuture.completedFuture(Reply.conflict("beta runs an older version"));
         }
@@ -936,6 +945,16 @@ public final class FakeCluster
     }
 
     @Override
+    public Optional<String> unsupportedReason(Object value) {
+        return unsupportedReason;
+    }
+
+    @Override
+    public Optional<Concern> exclusion() {
+        return exclusion;
+    }
+
+    @Override
     public boolean supports(ClusterFeature feature) {
         return feature.isAvailableAt(clusterVersion);
     }
@@ -995,7 +1014,8 @@ public final class FakeCluster
                         MembershipFeature.resources(api, membershipContext()),
                         AlertFeature.resources(api, () -> testAlertResults));
         return HttpApi.create(
-                resources.flatMap(List::stream).toList(), new AccessControl(api, this));
+                resources.flatMap(List::stream).toList(),
+                new LowestVersionGuard(new AccessControl(api, this), this::exclusion));
     }
 
     @Override

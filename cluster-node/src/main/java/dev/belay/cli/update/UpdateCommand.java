@@ -28,7 +28,10 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 
 /**
  * Implements {@code belay update}, which restarts the local node with another installed release.
@@ -49,6 +52,8 @@ public final class UpdateCommand implements Callable<Integer> {
     private final NodeService nodeService;
     private final Optional<InstalledVersions> installedVersions;
     @Mixin private final ConnectionOptions connection;
+
+    @Spec private CommandSpec spec = CommandSpec.create();
 
     @ArgGroup private Mode mode = new Mode();
 
@@ -103,13 +108,13 @@ public final class UpdateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (!nodesOff.isEmpty() && !mode.finish) {
+            throw new ParameterException(
+                    spec.commandLine(), "--off can only be used with --finish");
+        }
         return connection.run(session -> {
             if (mode.finish) {
                 finish(session);
-            } else if (!nodesOff.isEmpty()) {
-                throw new CliException(
-                        "Nothing was changed: --off applies only to --finish.",
-                        "Run: belay update --finish --off " + String.join(",", nodesOff));
             } else if (mode.rollBack) {
                 rollBack(session);
             } else {
@@ -119,6 +124,11 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     private void finish(Session session) throws InterruptedException {
+        if (!nodesOff.isEmpty()) {
+            UpdateOrder.requireSupportForNodesOff(
+                    session.client().get(CLUSTER_VERSION_PATH).body(),
+                    tryRead(session, "/health/ready").isPresent());
+        }
         var query = nodesOff.isEmpty() ? "" : "?off=" + ApiPaths.encode(String.join(",", nodesOff));
         var response =
                 session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish" + query);
@@ -195,10 +205,9 @@ public final class UpdateCommand implements Callable<Integer> {
                                     .formatted(node, withoutPreReleaseSuffix(previous.name())));
             return;
         }
-        session.client()
-                .tryGet("/servers")
+        tryRead(session, "/servers")
                 .ifPresent(nodes -> UpdateGuard.checkQuorum(nodes.body(), node));
-        requireVmsCanPause(session.client().tryGet("/vms"), node);
+        requireVmsCanPause(tryRead(session, "/vms"), node);
         installedVersions.orElseThrow().setCurrent(previous);
         restart(session, node, withoutPreReleaseSuffix(previous.name()));
     }
@@ -214,9 +223,15 @@ public final class UpdateCommand implements Callable<Integer> {
         }
     }
 
+    /** Returns empty if the node is down, or stays out of the cluster and so cannot tell. */
+    private static Optional<Response> tryRead(Session session, String path)
+            throws InterruptedException {
+        return session.client().tryGet(path).filter(response -> response.status() == 200);
+    }
+
     private void restart(Session session, String node, String release)
             throws IOException, InterruptedException {
-        var vmsBefore = session.client().tryGet("/vms").map(UpdateProgress::vmsByName);
+        var vmsBefore = tryRead(session, "/vms").map(UpdateProgress::vmsByName);
         var progress =
                 new UpdateProgress(
                         session,
@@ -224,8 +239,7 @@ public final class UpdateCommand implements Callable<Integer> {
                         vmsBefore.orElse(Map.of()),
                         TimeMark.now(),
                         new WaitLimit(timeoutSeconds, 600));
-        session.client()
-                .tryGet("/servers")
+        tryRead(session, "/servers")
                 .flatMap(nodes -> UpdateGuard.singleVoterWarning(nodes.body(), node))
                 .ifPresent(session.err()::println);
         session.err().flush();

@@ -3,11 +3,25 @@ package dev.belay.cli.update;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.CliException;
 import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.config.Manual;
 import java.util.Optional;
 
 /** Refuses an update that would skip a release, because only successive releases work together. */
 final class UpdateOrder {
+    private static final String GONE_FOR_GOOD =
+            "If a node is gone for good, see 'The lowest cluster version' in "
+                    + Manual.pagePath("update.md");
+
     private UpdateOrder() {}
+
+    /** A node that is ready below the lowest version runs an older release, which lacks --off. */
+    static void requireSupportForNodesOff(JsonNode versions, boolean isNodeReady) {
+        if (isNodeReady && versions.path("version").asInt() < ClusterVersion.OLDEST) {
+            throw new CliException(
+                    "Nothing was changed: this node's release can finish an update only with all nodes.",
+                    GONE_FOR_GOOD);
+        }
+    }
 
     /**
      * Throws unless the update to the previous release is final.
@@ -41,10 +55,11 @@ final class UpdateOrder {
         if (commonVersion > version) {
             throw new CliException(
                     reason,
-                    "First finish the update to %s. Start all nodes, and run: belay update --finish"
+                    "First finish the update to %s: start all nodes, and run belay update --finish on one of them. %s"
                             .formatted(
                                     ClusterVersion.releaseOf(
-                                            Math.min(commonVersion, ClusterVersion.OLDEST))));
+                                            Math.min(commonVersion, ClusterVersion.OLDEST)),
+                                    GONE_FOR_GOOD));
         }
         throw new CliException(
                 reason,

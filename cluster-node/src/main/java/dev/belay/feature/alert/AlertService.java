@@ -234,7 +234,11 @@ final class AlertService {
         }
         var cluster = ClusterObserver.observe(reader);
         var conditions = cluster.vmConditions();
-        var concerns = HealthSummary.of(cluster, conditions).concerns();
+        var exclusion = reader.exclusion();
+        var concerns =
+                exclusion
+                        .map(List::of)
+                        .orElseGet(() -> HealthSummary.of(cluster, conditions).concerns());
         var reportingNodes =
                 cluster.nodes().stream()
                         .map(ObservedNode::name)
@@ -252,7 +256,9 @@ final class AlertService {
                         concerns,
                         concern ->
                                 checker.outcome(concern)
-                                        .filter(_ -> !isAboutUntriedChannel(concern)),
+                                        .filter(_ ->
+                                                exclusion.isEmpty()
+                                                        && !isAboutUntriedChannel(concern)),
                         clock.instant(),
                         senderRole(cluster));
         tracker = update.next();

@@ -57,7 +57,7 @@ record HealthResource(ApiContext api) implements Resource {
                 new Problem(
                         Code.NOT_READY,
                         "Node %s is not ready: %s.".formatted(readiness.node(), readiness.reason()),
-                        "Try again later, or use another node. A node needs quorum to become ready.",
+                        "Try again later, or use another node.",
                         details));
     }
 

@@ -154,7 +154,7 @@ public final class LowestVersionGate {
                         .formatted(
                                 ClusterVersion.releaseOf(ClusterVersion.OLDEST),
                                 nodes.size() == 1 ? nodes.getFirst() + " is" : "these nodes are",
-                                join(nodes, ",")));
+                                join(nodes, " --off ")));
     }
 
     private Concern describeRefusing(List<ServerName> nodes) {

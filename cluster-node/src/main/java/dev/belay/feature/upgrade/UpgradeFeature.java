@@ -42,7 +42,7 @@ public final class UpgradeFeature {
      */
     public static Feature of(
             NodeContext node, LowestVersionGate gate, IntConsumer minVersionRecorder) {
-        node.statusSources().addConcernSource(() -> gate.obstacle().stream().toList());
+
         var upgrader =
                 new VersionUpgrader(
                         node.versions(),

@@ -1,6 +1,9 @@
 package dev.belay.feature.upgrade;
 
+import dev.belay.admin.NodeInfo;
+import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
+import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
@@ -23,12 +26,11 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 record VersionResource(
         ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId)
         implements Resource {
-    static final String FINISH_OPERATION = "finishUpdate";
 
     @Override
     public void register(RouteTable routes) {
         routes.on("showVersions", this::showVersions);
-        routes.on(FINISH_OPERATION, this::finishUpgrade);
+        routes.on("finishUpdate", this::finishUpgrade);
     }
 
     private HttpResponse showVersions(HttpRequest request) {
@@ -40,7 +42,7 @@ record VersionResource(
         var confirmedOff =
                 QueryParameters.parseAndValidate(request, "off")
                         .text("off")
-                        .map(VersionResource::parseNodes)
+                        .map(this::parseNodes)
                         .orElse(Set.of());
         var upgradeStatus =
                 api.replyAwaiter()
@@ -51,20 +53,44 @@ record VersionResource(
                                         "Retrying is safe: finishing an update twice has no further effect",
                                         true),
                                 upgradeService.finishUpgrade(confirmedOff),
-                                ReplyAwaiter.asConflict(
-                                        "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
+                                this::describeRefusal);
         api.tasks().recordDone(request, "Finish the update", Optional.empty());
         return Responses.json(200, VersionView.of(upgradeStatus, clusterId.get()));
     }
 
-    private static Set<ServerName> parseNodes(String names) {
-        try {
-            return Stream.of(names.split(",", -1)).map(ServerName::new).collect(Collectors.toSet());
-        } catch (IllegalArgumentException _) {
-            throw ProblemException.invalidParameter(
-                    "Parameter 'off' must be node names, but is '%s'."
-                            .formatted(QueryParameters.toDisplayText(names)),
-                    "Separate the names with commas, as in alpha,bravo.");
-        }
+    private Problem describeRefusal(Reply.Refused<UpgradeStatus> refusal) {
+        return api.reader()
+                .exclusion()
+                .map(concern ->
+                        new Problem(Problem.Code.CONFLICT, concern.explanation(), concern.remedy()))
+                .orElseGet(() ->
+                        new Problem(
+                                Problem.Code.CONFLICT,
+                                ReplyAwaiter.asSentence(refusal.message()),
+                                "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
+    }
+
+    private Set<ServerName> parseNodes(String names) {
+        var nodes = api.reader().nodes().stream().map(NodeInfo::name).toList();
+        return Stream.of(names.split(",", -1))
+                .map(name ->
+                        nodes.stream()
+                                .filter(node -> node.value().equals(name))
+                                .findFirst()
+                                .orElseThrow(() ->
+                                        ProblemException.invalidParameter(
+                                                "The cluster has no node named '%s'. Nothing was changed."
+                                                        .formatted(
+                                                                QueryParameters.toDisplayText(
+                                                                        name)),
+                                                nodes.stream()
+                                                        .map(ServerName::value)
+                                                        .sorted()
+                                                        .collect(
+                                                                Collectors.joining(
+                                                                        ", ",
+                                                                        "Its nodes are ",
+                                                                        ".")))))
+                .collect(Collectors.toSet());
     }
 }

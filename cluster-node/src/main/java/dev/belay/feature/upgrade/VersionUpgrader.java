@@ -135,19 +135,11 @@ final class VersionUpgrader implements UpgradeService {
 
     @Override
     public CompletionStage<Reply<UpgradeStatus>> finishUpgrade(Set<ServerName> confirmedOff) {
-        var unknownNodes =
-                confirmedOff.stream()
-                        .filter(name -> !nodeVersions.nodeNames().contains(name))
-                        .toList();
-        if (!unknownNodes.isEmpty()) {
-            return CompletableFuture.completedFuture(
-                    Reply.conflict(
-                            "The cluster has no node named '%s'"
-                                    .formatted(unknownNodes.getFirst())));
-        }
         if (gate.obstacle().isPresent()) {
- return CompletableFuture.supplyAsync(() -> openGate(confirmedOff), Threads.daemon("lowest-version")::start); }
- int version = journal.clusterVersion();
+            return CompletableFuture.supplyAsync(
+                    () -> openGate(confirmedOff), Threads.daemon("lowest-version")::start);
+        }
+        int version = journal.clusterVersion();
         if (version == ClusterVersion.NEWEST) {
             return CompletableFuture.completedFuture(new Reply.Done<>(upgradeStatus()));
         }
@@ -163,13 +155,9 @@ final class VersionUpgrader implements UpgradeService {
 
     private Reply<UpgradeStatus> openGate(Set<ServerName> confirmedOff) {
         try {
-            if (gate.tryToOpen(confirmedOff)) {
-                return new Reply.Done<>(upgradeStatus());
-            }
-            return Reply.conflict(
-                    gate.obstacle()
-                            .map(concern -> concern.explanation() + " " + concern.remedy())
-                            .orElse("The cluster version has just changed. Try again"));
+            return gate.tryToOpen(confirmedOff)
+                    ? new Reply.Done<>(upgradeStatus())
+                    : Reply.conflict("Not every node has accepted the lowest version");
         } catch (ExecutionException | TimeoutException e) {
             throw new CompletionException(e);
         } catch (InterruptedException e) {

@@ -287,6 +287,13 @@ record VmCreationHandler(
     }
 
     void requireNoConflicts(VmSpec spec, List<VmSpec> batch) {
+        // This must precede the checks that send the specification to the servers.
+        reader.unsupportedReason(spec)
+                .ifPresent(reason -> {
+                    throw ProblemException.conflict(
+                            ReplyAwaiter.asSentence(reason) + VmResource.NOTHING_CHANGED,
+                            "Try again when the update is final.");
+                });
         placementValidator.rejectUnknownServers(spec);
         requireSupportedLevel(spec);
         rejectCircularStartOrder(spec, batch);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.http.TestNode;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.installed.RequiredClusterVersion;
@@ -77,9 +78,17 @@ class UpdateCommandTest {
 
     @Test
     void refusesNodesThatAreOffWithoutFinish() {
-        assertThat(runUpdate("--off", "bravo")).isEqualTo(1);
-        assertThat(err.toString()).contains("belay update --finish --off bravo");
+        assertThat(runUpdate("--back", "--off", "bravo")).isEqualTo(2);
+        assertThat(err.toString()).contains("only be used with --finish");
         assertThat(restartCount).isZero();
+    }
+
+    @Test
+    void explainsThatOlderReleaseCannotDoWithoutNode() {
+        node.cluster.clusterVersion = ClusterVersion.FIRST;
+
+        assertThat(runUpdate("--finish", "--off", "beta")).isEqualTo(1);
+        assertThat(err.toString()).contains("only with all nodes", "update.md");
     }
 
     @Test

@@ -4,7 +4,10 @@ import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.decision.status.Concern;
 import dev.belay.http.TestNode;
+import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -53,12 +56,42 @@ class VersionApiTest {
     }
 
     @Test
-    void refusesMalformedListOfNodesThatAreOff() {
+    void waitingNodeExplainsItselfInsteadOfReportingOnCluster() {
+        node.cluster.exclusion =
+                Optional.of(
+                        Concern.notice(
+                                "version",
+                                Concern.Kind.VOTES,
+                                "Too old",
+                                "No response from beta.",
+                                "Run: remedy"));
+
+        for (var path : List.of("metrics", "overview", "vms", "servers")) {
+            assertProblem(node.get("/api/v1/" + path), 503, "not-ready", "No response from beta");
+        }
+        assertProblem(node.post("/api/v1/arm"), 503, "not-ready", "Nothing was changed");
+        assertThat(node.get("/api/v1/cluster/version").status()).isEqualTo(200);
+        assertThat(node.post("/api/v1/cluster/version/finish").body().path("hint").asText())
+                .isEqualTo("Run: remedy");
+        assertThat(node.post("/api/v1/cluster/version/finish?off=beta").status()).isEqualTo(200);
+    }
+
+    @Test
+    void refusesSpecificationThatOlderServersCouldNotRead() {
+        node.cluster.unsupportedReason = Optional.of("beta has 0.4.0");
+        node.cluster.eligibilityTimeouts.set(100);
+
+        assertProblem(node.createVm("web"), 409, "conflict", "beta has 0.4.0");
+        assertThat(node.cluster.eligibilityTimeouts).as("no server was asked").hasValue(100);
+    }
+
+    @Test
+    void refusesUnknownNodeAsOff() {
         assertProblem(
-                node.post("/api/v1/cluster/version/finish?off=alpha,,B"),
+                node.post("/api/v1/cluster/version/finish?off=alpha,Beta"),
                 400,
                 "invalid-parameter",
-                "node names");
+                "no node named 'Beta'");
         assertThat(node.cluster.clusterVersion).isEqualTo(ClusterVersion.OLDEST);
     }
 }

@@ -35,6 +35,7 @@ import dev.belay.model.spec.HealthVerdict;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.vm.VmEntity;
 import java.time.Instant;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -183,6 +184,20 @@ class ReleasedTextsTest {
             assertThat(CODEC.requiredVersion(state)).isEqualTo(5);
             assertThat(roundTrip(state)).isEqualTo(state);
         }
+    }
+
+    @Test
+    void readsStoredEventWithLayoutOfVersion5() throws Exception {
+        var event =
+                new VmEvent.ProblemBegan(
+                        NOW, REPLICA, "it hangs", tcpCheck(80, "::1", 20).hang("").verdict());
+        var bytes = HexFormat.of().formatHex(CODEC.toBytes(event));
+
+        assertThat(CODEC.manifest(event)).isEqualTo("vm.TroubleBegan/1@5");
+        assertThat(bytes)
+                .isEqualTo(
+                        "0180d9dbd906000101020102010105616c706861010103776562010869742068616e677301ce080103033a3a31010448414e470102a001280103544350");
+        assertThat(roundTrip(event)).isEqualTo(event);
     }
 
     @Test
