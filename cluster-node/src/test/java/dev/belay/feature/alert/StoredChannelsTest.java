@@ -112,6 +112,21 @@ class StoredChannelsTest {
     }
 
     @Test
+    void nodeThatStaysOutOfClusterAlertsOnlyOnThat(@TempDir Path directory) {
+        set("url: http://127.0.0.1:1/unused");
+        node.cluster.exclusion =
+                Optional.of(
+                        Concern.notice(
+                                "cluster/version", Concern.Kind.VOTES, "Old", "", "Update."));
+        var service = newService(directory.resolve("no-data"));
+        service.evaluate(); // Ends the wait after startup.
+
+        service.evaluate();
+
+        assertThat(service.trackedConcernIds()).containsExactly("cluster/version");
+    }
+
+    @Test
     void sendsMailWithTheStoredPassword(@TempDir Path directory) throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
             set(
