@@ -201,9 +201,7 @@ record ClusterStatusReader(
                     "no quorum: a majority of the voting nodes must be up and connected");
         }
         var startupReason =
-                exclusion()
-                        .map(_ -> "the cluster version is too old. Run belay status for the remedy")
-                        .or(startup::notReadyReason);
+                exclusion().map(_ -> "the cluster version is too old").or(startup::notReadyReason);
         if (startupReason.isPresent()) {
             return startupReason;
         }

@@ -2,6 +2,7 @@ package dev.belay.feature.status;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.cluster.DisarmPeriod;
+import dev.belay.decision.status.Concern;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Json;
 import dev.belay.http.Problem;
@@ -57,7 +58,11 @@ record HealthResource(ApiContext api) implements Resource {
                 new Problem(
                         Code.NOT_READY,
                         "Node %s is not ready: %s.".formatted(readiness.node(), readiness.reason()),
-                        "Try again later, or use another node.",
+                        api.reader()
+                                .exclusion()
+                                .map(Concern::remedy)
+                                .orElse(
+                                        "Try again later, or use another node. A node needs quorum to become ready."),
                         details));
     }
 
