@@ -1,8 +1,8 @@
 package dev.belay.system;
 
-import dev.belay.cluster.version.ClusterVersion;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.version.ClusterVersion;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,7 +30,8 @@ class Format2DataTest extends ReleaseUpgradeTestBase {
     /** The recording has cluster version 1. Stopping at the lowest one allows a rollback. */
     @Test
     void startRaisesVersionOnlyToLowestOne() {
-        assertThat(get("/api/v1/cluster/version").path("version").asInt()).isEqualTo(ClusterVersion.OLDEST);
+        assertThat(get("/api/v1/cluster/version").path("version").asInt())
+                .isEqualTo(ClusterVersion.OLDEST);
     }
 
     /**
