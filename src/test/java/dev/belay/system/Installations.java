@@ -1,12 +1,12 @@
 package dev.belay.system;
 
+import dev.belay.chaos.InstalledCommand;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 
 /** Gives each node of a lab its own installation of the last release, and of this build. */
@@ -42,21 +42,6 @@ record Installations(Path directory) {
 
     /** Returns a command line that runs {@code belay} like an operator who is on the node. */
     String[] belay(Lab lab, String node, List<String> args) {
-        var command =
-                new ArrayList<>(
-                        List.of(
-                                "ip",
-                                "netns",
-                                "exec",
-                                lab.namespace(node),
-                                "env",
-                                "PATH="
-                                        + lab.configFile(node).getParent()
-                                        + ":"
-                                        + System.getenv("PATH"),
-                                directory.resolve(node).resolve("belay").toString()));
-        command.addAll(args);
-        command.addAll(List.of("--api", lab.apiUri(node).toString()));
-        return command.toArray(String[]::new);
+        return InstalledCommand.belay(directory, lab, node, args).toArray(String[]::new);
     }
 }

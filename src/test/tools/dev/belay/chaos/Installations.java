@@ -64,27 +64,12 @@ final class Installations implements AutoCloseable {
      * @throws LabException if the command fails or a VM does not regain its protection
      */
     void switchVersion(Lab lab, String node) {
-        var configDirectory = lab.configFile(node).getParent();
-        var command =
-                new ArrayList<>(
-                        List.of(
-                                "ip",
-                                "netns",
-                                "exec",
-                                lab.namespace(node),
-                                "env",
-                                "PATH=" + configDirectory + ":" + System.getenv("PATH"),
-                                directory.resolve(node).resolve("belay").toString(),
-                                "update",
-                                "--anyway",
-                                "--timeout",
-                                UPDATE_TIMEOUT_SECONDS,
-                                "--api",
-                                lab.apiUri(node).toString()));
+        var args =
+                new ArrayList<>(List.of("update", "--anyway", "--timeout", UPDATE_TIMEOUT_SECONDS));
         if (runsBuildUnderTest(node)) {
-            command.add("--back");
+            args.add("--back");
         }
-        run(command);
+        run(InstalledCommand.belay(directory, lab, node, args));
     }
 
     /**
