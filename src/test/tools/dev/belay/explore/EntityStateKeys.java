@@ -1,5 +1,6 @@
 package dev.belay.explore;
 
+import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.Failover;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.Vm;
@@ -67,7 +68,8 @@ final class EntityStateKeys {
         return vm.withFailureHistory(
                         new Vm.FailureHistory(vm.consecutiveFailures(), 0, failover, List.of()))
                 .withDiskState(
-                        vm.diskState().withDiskHistory(vm.diskHistory().withoutOrphanedDisks()))
+                        vm.diskState()
+                                .withDiskHistory(vm.diskHistory().forServer(ExpectedCopy.UNKNOWN)))
                 .withProblem(Optional.empty());
     }
 

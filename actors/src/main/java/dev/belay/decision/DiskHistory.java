@@ -1,6 +1,7 @@
 package dev.belay.decision;
 
 import dev.belay.model.Epoch;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.DiskKind;
@@ -25,6 +26,7 @@ import java.util.Optional;
  * @param orphanedDisks unused disks that are stored under this VM's name, latest first
  * @param inheritance the disks to take over from a VM with another name. The transfer happens on
  *     the server where this VM first runs
+ * @param expectedCopy only in messages to a server: what the cluster log knows about its copy
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
@@ -32,7 +34,8 @@ public record DiskHistory(
         @WireName("heirTo") List<EpochRange> inheritedEpochs,
         @WireName("fresh") List<String> newDiskNames,
         @WireName("kept") List<OrphanedDisks> orphanedDisks,
-        @WireName("legacy") Optional<Inheritance> inheritance) {
+        @WireName("legacy") Optional<Inheritance> inheritance,
+        @Since(5) ExpectedCopy expectedCopy) {
     /** The history of a new VM whose name was never used before. */
     public static final DiskHistory NONE = new DiskHistory(Epoch.NONE, false);
 
@@ -68,6 +71,23 @@ public record DiskHistory(
         inheritedEpochs = List.copyOf(inheritedEpochs);
         newDiskNames = List.copyOf(newDiskNames);
         orphanedDisks = orphanedDisks.stream().limit(MAX_ORPHANED_ENTRIES).toList();
+    }
+
+    public DiskHistory(
+            Epoch predecessorEpoch,
+            boolean hasVmRun,
+            List<EpochRange> inheritedEpochs,
+            List<String> newDiskNames,
+            List<OrphanedDisks> orphanedDisks,
+            Optional<Inheritance> inheritance) {
+        this(
+                predecessorEpoch,
+                hasVmRun,
+                inheritedEpochs,
+                newDiskNames,
+                orphanedDisks,
+                inheritance,
+                ExpectedCopy.UNKNOWN);
     }
 
     public DiskHistory(Epoch predecessorEpoch, boolean hasVmRun) {
@@ -139,16 +159,15 @@ public record DiskHistory(
                         .toList());
     }
 
-    /** Omits the orphaned disks, which need not be sent to a server. */
-    public DiskHistory withoutOrphanedDisks() {
-        return orphanedDisks.isEmpty()
-                ? this
-                : new DiskHistory(
-                        predecessorEpoch,
-                        hasVmRun,
-                        inheritedEpochs,
-                        newDiskNames,
-                        List.of(),
-                        inheritance);
+    /** Adds what is expected of a server's copy, and omits the orphaned disks. */
+    public DiskHistory forServer(ExpectedCopy expected) {
+        return new DiskHistory(
+                predecessorEpoch,
+                hasVmRun,
+                inheritedEpochs,
+                newDiskNames,
+                List.of(),
+                inheritance,
+                expected);
     }
 }

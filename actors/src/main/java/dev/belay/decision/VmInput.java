@@ -106,10 +106,20 @@ public sealed interface VmInput {
      * @param firstEpoch the epoch in which that copy was created
      * @param baseEpoch the VM's epoch before the copy was checked
      * @param baseSpec the VM's spec before the copy was checked
+     * @param acceptsAsIs whether to take the copy even if it is damaged or not outdated
      */
     record StartFromOutdatedCopy(
-            ServerName server, Epoch firstEpoch, Epoch baseEpoch, VmSpec baseSpec)
-            implements Request {}
+            ServerName server,
+            Epoch firstEpoch,
+            Epoch baseEpoch,
+            VmSpec baseSpec,
+            @Since(5) boolean acceptsAsIs)
+            implements Request {
+        public StartFromOutdatedCopy(
+                ServerName server, Epoch firstEpoch, Epoch baseEpoch, VmSpec baseSpec) {
+            this(server, firstEpoch, baseEpoch, baseSpec, false);
+        }
+    }
 
     /**
      * Stops the VM.
@@ -318,6 +328,29 @@ public sealed interface VmInput {
     @WireName("GuestSent")
     record GuestMemorySent(ReplicaId primary, @WireName("lender") ReplicaId diskLender)
             implements PairNotification {}
+
+    /** A finding about the copies of the VM's mirrored disks (safety rules 46 to 48). */
+    sealed interface CopyReport extends Request {}
+
+    /**
+     * A server has opened, closed or refused its copy, or its verdict has changed.
+     *
+     * @param sequence orders the reports of this replica
+     */
+    record CopyChecked(ReplicaId replicaId, long sequence, CopyCheck check) implements CopyReport {}
+
+    /** The primary has refused to sync over its peer's copy, which may be the better one. */
+    record CopyMustBeKept(ReplicaId primary, ReplicaId peer, String reason) implements CopyReport {}
+
+    record CopiesCompared(ReplicaId primary, ReplicaId peer, CopyComparison result)
+            implements CopyReport {}
+
+    /**
+     * Something that the operator should know about this server's copy, in full sentences.
+     *
+     * @param id identifies repeats of the report
+     */
+    record CopyIncident(long id, ServerName server, String description) implements CopyReport {}
 
     /** A server reports that it runs this replica, which may be obsolete. */
     record ReplicaSeen(@WireName("right") ReplicaId replicaId) implements VmInput {}

@@ -1,5 +1,6 @@
 package dev.belay.replica;
 
+import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.ReplicaId;
 
@@ -42,4 +43,7 @@ public sealed interface ReplicaEvent {
      * A lockstep replica's QEMU process still exists, but the process or its disk is unresponsive.
      */
     record Hung(ReplicaId replicaId, String reason) implements ReplicaEvent {}
+
+    /** A finding about a copy of the VM's disks, for the cluster log. */
+    record CopyReported(ReplicaId replicaId, VmInput.CopyReport report) implements ReplicaEvent {}
 }

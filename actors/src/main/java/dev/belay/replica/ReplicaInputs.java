@@ -58,6 +58,8 @@ public final class ReplicaInputs {
             case ReplicaEvent.GuestDelayed(var replicaId, var peer) ->
                     new ReplicaInput.ProblemDetected(
                             replicaId, new VmInput.GuestDelayed(replicaId, peer));
+            case ReplicaEvent.CopyReported(var replicaId, var report) ->
+                    new ReplicaInput.CopyReported(replicaId, report);
             case ReplicaEvent.Hung(var replicaId, var reason) ->
                     new ReplicaInput.ProblemDetected(
                             replicaId, new VmInput.ReplicaHung(replicaId, reason));

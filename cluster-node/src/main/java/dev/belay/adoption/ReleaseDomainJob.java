@@ -135,7 +135,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
         }
         var files =
                 new DiskCopyFiles(context.staging().settings())
-                        .prepareOfflineFiles(spec, vm.diskHistory().withoutOrphanedDisks());
+                        .prepareOfflineFiles(spec, vm.diskHistoryFor(context.localServer()));
         return spec.withDisks(
                 spec.disks().stream()
                         .map(disk ->

@@ -7,7 +7,10 @@ package dev.belay.cluster.version;
  */
 public enum ClusterFeature {
     /** A query for backups no longer repeats its list of VM IDs as one string. */
-    VM_ID_LISTS(5);
+    VM_ID_LISTS(5),
+
+    /** Disk copies are stamped, and the cluster log records their verdicts and comparisons. */
+    COPY_CHECKS(5);
 
     private final int version;
 

@@ -37,7 +37,7 @@ public final class CompleteDiskCopies {
     /** While the VM runs, only its own server has the shared disks open. */
     private static List<BackupJob.Disks> withSharedDisks(VmState.Present state, ClusterView view) {
         if (state instanceof VmState.Stopped && !state.spec().isMirrored()) {
-            var history = state.vm().diskHistory().withoutOrphanedDisks();
+
             return view.servers().stream()
                     .filter(server ->
                             server.acceptsWork() && state.spec().placement().allows(server.name()))
@@ -45,7 +45,10 @@ public final class CompleteDiskCopies {
                     .filter(server ->
                             !state.vm().sharedDisks().unsafeServers().contains(server.name()))
                     .<BackupJob.Disks>map(server ->
-                            new BackupJob.OfflineDisks(server.name(), state.spec(), history))
+                            new BackupJob.OfflineDisks(
+                                    server.name(),
+                                    state.spec(),
+                                    state.vm().diskHistoryFor(server.name())))
                     .toList();
         }
         return of(state).stream()
@@ -69,9 +72,7 @@ public final class CompleteDiskCopies {
                     s.vm().upToDateServers().stream()
                             .<BackupJob.Disks>map(server ->
                                     new BackupJob.OfflineDisks(
-                                            server,
-                                            s.spec(),
-                                            s.vm().diskHistory().withoutOrphanedDisks()))
+                                            server, s.spec(), s.vm().diskHistoryFor(server)))
                             .toList();
             case VmState.Waiting _,
                     VmState.Placing _,

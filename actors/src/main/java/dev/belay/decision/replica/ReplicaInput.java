@@ -85,6 +85,9 @@ public sealed interface ReplicaInput {
     record DiskBorrowingFailed(ReplicaId replicaId, ReplicaId mirror, String reason)
             implements ReplicaInput {}
 
+    /** A finding about the replica's disk copy, which matters even after the replica has ended. */
+    record CopyReported(ReplicaId replicaId, VmInput.CopyReport report) implements ReplicaInput {}
+
     /** The replica started successfully, but has exited since. */
     record StartedAndExited(ReplicaId replicaId, String detail) implements ReplicaInput {}
 

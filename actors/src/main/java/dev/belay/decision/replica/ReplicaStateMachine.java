@@ -85,6 +85,8 @@ public final class ReplicaStateMachine {
                             state,
                             replicaId,
                             running -> ReplicaPairing.onProblem(state, running, report));
+            case ReplicaInput.CopyReported(_, var report) ->
+                    Transition.of(state, new NotifyEntity(report));
             case ReplicaInput.SecondaryPrepared prepared -> onPrepared(state, prepared);
             case ReplicaInput.SecondaryInSync event ->
                     ifRunning(

@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.joining;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
+import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
@@ -38,7 +39,7 @@ record OutdatedCopySurvey(
         OutdatedCopies history,
         Map<ServerName, DiskCopyStatus> statuses) {
     static OutdatedCopySurvey take(Present state, ClusterReader reader, ServerQueries servers) {
-        var diskHistory = state.vm().diskHistory().withoutOrphanedDisks();
+        var diskHistory = state.vm().diskHistory().forServer(ExpectedCopy.UNKNOWN);
         var statuses = new HashMap<ServerName, DiskCopyStatus>();
         HandlerGroup.await(
                         servers.<ServerQueryHandler.DiskCopyInspected>askAll(replyTo ->

@@ -585,6 +585,7 @@ public final class VmResource {
                                     VmInput.UndoRevert _,
                                     VmInput.StartFromCd _,
                                     VmInput.BeginDiskJob _,
+                                    VmInput.CopyReport _,
                                     VmInput.ReportSharedDisks _,
                                     VmInput.Delete _,
                                     VmInput.Rename _,
@@ -644,7 +645,8 @@ public final class VmResource {
                     "Do not retry without checking: a second undo switches back to the disks that the revert created";
             case VmInput.StartFromOutdatedCopy _ ->
                     "Retrying is safe: if the copy was chosen, the retry fails with 'conflict'";
-            case VmInput.BeginDiskJob _, VmInput.ReportSharedDisks _ -> "Retrying is safe";
+            case VmInput.BeginDiskJob _, VmInput.ReportSharedDisks _, VmInput.CopyReport _ ->
+                    "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->

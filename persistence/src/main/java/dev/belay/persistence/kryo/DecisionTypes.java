@@ -80,6 +80,7 @@ public final class DecisionTypes implements KryoTypes {
         BackupTypes.register(registry);
         ClusterFeatureTypes.register(registry);
         ReleasedTextTypes.register(registry);
+        CopyHealthTypes.register(registry);
     }
 
     private static void registerNestedTypes(Registry registry) {

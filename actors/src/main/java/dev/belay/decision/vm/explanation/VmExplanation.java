@@ -85,7 +85,9 @@ public final class VmExplanation {
      */
     public static Protection protection(VmState state, ClusterView view) {
         var protection = failoverProtection(state, view);
-        return protection == Protection.PROTECTED && !describeProblem(state).isEmpty()
+        return protection == Protection.PROTECTED
+                        && (!describeProblem(state).isEmpty()
+                                || CopyExplanation.lostCopyInUse(state).isPresent())
                 ? Protection.DEGRADED
                 : protection;
     }
@@ -148,6 +150,9 @@ public final class VmExplanation {
                 describeProblem(state)
                         + describeState(state, view)
                         + describeStorageHazard(state)
+                        + CopyExplanation.lostCopyInUse(state)
+                                .map(copy -> " " + CopyExplanation.describe(copy))
+                                .orElse("")
                         + describeUnhealthyServer(state, view)
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);

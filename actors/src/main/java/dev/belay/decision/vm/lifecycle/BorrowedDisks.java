@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.lifecycle;
 
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.RefusalReason;
@@ -55,6 +56,7 @@ final class BorrowedDisks {
                 PairEligibility.areAllDisksMirrored(state.vm())
                         && usesUnhealthyComponent(state.vm(), state.replicaId(), builder.context())
                         && (isRetry || priorRefusals.isEmpty())
+                        && !isDamaged(state.vm(), mirror)
                         && migrationRefusal(state, mirror, builder.context()).isEmpty();
         return canLeave
                 ? Optional.of(
@@ -67,6 +69,10 @@ final class BorrowedDisks {
                                 .addAction(reserveMemoryAction(state.vm(), mirror))
                                 .build())
                 : Optional.empty();
+    }
+
+    private static boolean isDamaged(Vm vm, ReplicaId mirror) {
+        return vm.copyHealth().checkOf(mirror).verdict() == CopyVerdict.DAMAGED;
     }
 
     private static boolean usesUnhealthyComponent(
@@ -124,7 +130,8 @@ final class BorrowedDisks {
                 context.view().worstUnhealthyComponent(state.replicaId().server(), state.spec());
         if (unhealthyComponent.isEmpty()
                 || !ServerEligibility.canContinueWithoutPeer(context.view(), state.replicaId())
-                || !ServerEligibility.canContinueWithoutPeer(context.view(), mirror)) {
+                || !ServerEligibility.canContinueWithoutPeer(context.view(), mirror)
+                || isDamaged(state.vm(), mirror)) {
             return cancelPairing(builder, List.of());
         }
         builder.addEvent(
@@ -145,7 +152,8 @@ final class BorrowedDisks {
             VmDecisionBuilder builder, ReplicaId primary, ReplicaId mirror, String reason) {
         var context = builder.context();
         if (!ServerEligibility.isIncarnationLive(context.view(), primary)
-                || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
+                || !ServerEligibility.isIncarnationLive(context.view(), mirror)
+                || isDamaged(builder.vm(), mirror)) {
             return Optional.empty();
         }
         // Ignoring the disk failure for now is safe, because the server reports it again.
@@ -153,12 +161,14 @@ final class BorrowedDisks {
                 || !ServerEligibility.isEligibleToRun(context.view(), mirror)) {
             return Optional.of(VmDecisionBuilder.ignored("one of the two servers may be down"));
         }
-        return Optional.of(
-                builder.addEvent(
-                                new VmEvent.LocalDisksOutdated(
-                                        context.at(), primary, mirror, reason))
-                        .addAction(new VmAction.BorrowDisks(primary, mirror))
-                        .build());
+        return Optional.of(borrowDisks(builder, primary, mirror, reason).build());
+    }
+
+    static VmDecisionBuilder borrowDisks(
+            VmDecisionBuilder builder, ReplicaId primary, ReplicaId mirror, String reason) {
+        return builder.addEvent(
+                        new VmEvent.LocalDisksOutdated(builder.at(), primary, mirror, reason))
+                .addAction(new VmAction.BorrowDisks(primary, mirror));
     }
 
     /**
@@ -366,7 +376,7 @@ final class BorrowedDisks {
                                 state.primary(),
                                 PairPurpose.MIRROR,
                                 state.spec().withLevel(ProtectionLevel.RESTART),
-                                state.vm().diskHistory()));
+                                state.vm().diskHistoryFor(diskLender.server())));
     }
 
     /**

@@ -10,7 +10,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DesiredState;
 import java.util.List;
 
-/** Starts a VM from an outdated copy of its disks, at an operator's request (safety rule 35). */
+/** Starts a VM from the copy of its disks that an operator has chosen (safety rule 35). */
 final class OutdatedCopyStart {
     private OutdatedCopyStart() {}
 
@@ -21,7 +21,11 @@ final class OutdatedCopyStart {
         var refusal =
                 OutdatedCopyEligibility.vmRefusal(state, builder.view())
                         .or(() ->
-                                OutdatedCopyEligibility.serverRefusal(vm, server, builder.view())
+                                (request.acceptsAsIs()
+                                                ? OutdatedCopyEligibility.choiceRefusal(
+                                                        vm, server, builder.view())
+                                                : OutdatedCopyEligibility.serverRefusal(
+                                                        vm, server, builder.view()))
                                         .map(reason ->
                                                 "The copy on %s cannot be used: %s"
                                                         .formatted(server, reason)));
@@ -43,9 +47,12 @@ final class OutdatedCopyStart {
             builder.addEvent(
                     new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
         }
-        builder.addFailoverStep("an operator chose the outdated copy on " + server)
+        builder.addFailoverStep(
+                        "an operator chose the %scopy on %s"
+                                .formatted(request.acceptsAsIs() ? "" : "outdated ", server))
                 .addEvent(
-                        new VmEvent.OutdatedCopyChosen(builder.at(), server, request.firstEpoch()));
+                        new VmEvent.OutdatedCopyChosen(
+                                builder.at(), server, request.firstEpoch(), request.acceptsAsIs()));
         return VmPlacement.placeOrStop(builder, List.of()).build();
     }
 }

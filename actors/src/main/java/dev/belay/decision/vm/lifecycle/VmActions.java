@@ -11,7 +11,7 @@ final class VmActions {
 
     static VmAction start(Vm vm, ReplicaId replicaId) {
         return new VmAction.StartReplica(
-                replicaId, vm.spec(), vm.diskHistory().withoutOrphanedDisks());
+                replicaId, vm.spec(), vm.diskHistoryFor(replicaId.server()));
     }
 
     static VmAction checkRunning(Vm vm, ReplicaId replicaId) {

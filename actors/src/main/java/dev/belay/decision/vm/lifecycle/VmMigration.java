@@ -10,6 +10,7 @@ import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
@@ -46,7 +47,8 @@ public final class VmMigration {
                     ? recordRequest(state, context, Optional.empty())
                     : VmDecisionBuilder.ignored("already running there");
         }
-        return migrationObstacle(state, replicaId.get(), context, target)
+        return disputeObstacle(vm)
+                .or(() -> migrationObstacle(state, replicaId.get(), context, target))
                 .map(reason ->
                         reject(
                                 "Cannot migrate VM '%s' to server %s: %s"
@@ -106,6 +108,33 @@ public final class VmMigration {
                                 || refusal.server().equals(replicaId.server()))
                 .map(PlacementRefusal::explanation)
                 .findFirst();
+    }
+
+    /** A move makes one copy overwrite the other, so the operator first says which is right. */
+    static Optional<String> disputeObstacle(Vm vm) {
+        return vm.copyHealth()
+                .dispute()
+                .filter(dispute -> vm.upToDateServers().containsAll(dispute.servers()))
+                .map(dispute ->
+                        "its disk copies on %s and %s differ. First choose the copy that wins: belay vm verify %s --copy-on <server>"
+                                .formatted(
+                                        dispute.servers().getFirst(),
+                                        dispute.servers().getLast(),
+                                        vm.spec().name()));
+    }
+
+    /** Starts a migration that no user has requested, unless it is under way or would fail. */
+    static VmDecisionBuilder beginIfPossible(
+            VmDecisionBuilder builder, Running state, ServerName target) {
+        var vm = state.vm();
+        return vm.shouldRun()
+                        && vm.migrationTarget().isEmpty()
+                        && vm.pairingAttempts().failures() < EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
+                        && migrationObstacle(state, state.replicaId(), builder.context(), target)
+                                .isEmpty()
+                ? builder.addEvent(
+                        new VmEvent.MigrationRequested(builder.at(), Optional.of(target)))
+                : builder;
     }
 
     /** Stores the migration target. An empty target cancels a pending migration. */

@@ -117,7 +117,7 @@ final class VmPairing {
                 state.primary(),
                 state.purpose(),
                 state.spec().withLevel(level),
-                state.vm().diskHistory().withoutOrphanedDisks());
+                state.vm().diskHistoryFor(state.secondary().server()));
     }
 
     private static Decision<VmEvent, VmAction> tryAnotherServer(

@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.lifecycle;
 
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Failover;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
@@ -20,6 +21,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Chooses a server for a VM that is not running anywhere. */
 final class VmPlacement {
@@ -53,13 +55,13 @@ final class VmPlacement {
                 && !StartOrder.pendingDependencies(vm.spec(), view).isEmpty()) {
             return builder;
         }
+        // A lost copy comes last, but is checked again: its disk may merely not have been mounted.
         var candidate =
-                ServerEligibility.rankServers(vm.spec(), view)
-                        .filter(serverView ->
-                                findRefusal(vm, view, serverView, priorRefusals, placeImmediately)
-                                        .isEmpty())
-                        .findFirst()
-                        .or(() -> quarantinedFallback(vm, view, priorRefusals, placeImmediately));
+                Stream.of(CopyVerdict.values())
+                        .flatMap(verdict ->
+                                findCandidate(vm, view, verdict, priorRefusals, placeImmediately)
+                                        .stream())
+                        .findFirst();
         if (candidate.isPresent()) {
             var server = candidate.get().name();
             return builder.addFailoverStep(
@@ -86,6 +88,25 @@ final class VmPlacement {
                 : builder.addAction(new VmAction.ScheduleBackOffEnd(retryDelay(vm), vm.epoch()));
     }
 
+    /** Returns the best server whose copy of the disks has this verdict (safety rule 47). */
+    private static Optional<ServerView> findCandidate(
+            Vm vm,
+            ClusterView view,
+            CopyVerdict verdict,
+            List<PlacementRefusal> priorRefusals,
+            boolean placeImmediately) {
+        var servers =
+                ServerEligibility.rankServers(vm.spec(), view)
+                        .filter(server ->
+                                vm.copyHealth().checkOn(server.name()).verdict() == verdict)
+                        .toList();
+        return servers.stream()
+                .filter(server ->
+                        findRefusal(vm, view, server, priorRefusals, placeImmediately).isEmpty())
+                .findFirst()
+                .or(() -> quarantinedFallback(vm, view, servers, priorRefusals, placeImmediately));
+    }
+
     private static String selectionCaveat(VmSpec spec, ServerView server) {
         return server.quarantined()
                 ? " although it is quarantined (no other server is available)"
@@ -104,6 +125,7 @@ final class VmPlacement {
     private static Optional<ServerView> quarantinedFallback(
             Vm vm,
             ClusterView view,
+            List<ServerView> rankedServers,
             List<PlacementRefusal> priorRefusals,
             boolean placeImmediately) {
         boolean hasSuspectCandidate =
@@ -113,7 +135,7 @@ final class VmPlacement {
                         .anyMatch(server -> vm.spec().placement().allows(server.name()));
         return hasSuspectCandidate
                 ? Optional.empty()
-                : ServerEligibility.rankServers(vm.spec(), view)
+                : rankedServers.stream()
                         .filter(ServerView::quarantined)
                         .filter(serverView ->
                                 findRefusal(

@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.lifecycle;
 
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
@@ -119,10 +120,14 @@ public final class VmRecovery {
         builder.addFailoverStep("failed to start on " + replicaId.server() + ": " + reason)
                 .addEvent(terminationEvent(builder, replicaId, reason, true, failure.neverRan()));
         // Back off eventually, or a VM that fails on every server would retry in a tight loop.
-        return failure.retryElsewhere()
-                        && builder.vm().consecutiveFailures() <= CONSECUTIVE_FAILURE_THRESHOLD
-                ? placeElsewhere(builder, replicaId, RefusalReason.other(reason))
-                : backOff(builder, replicaId);
+        if (!failure.retryElsewhere()
+                || builder.vm().consecutiveFailures() > CONSECUTIVE_FAILURE_THRESHOLD) {
+            return backOff(builder, replicaId);
+        }
+        // A suspect copy is refused only in favor of a sound one, so its server stays eligible.
+        return builder.vm().copyHealth().checkOf(replicaId).verdict() == CopyVerdict.SUSPECT
+                ? placeAnywhere(builder, replicaId)
+                : placeElsewhere(builder, replicaId, RefusalReason.other(reason));
     }
 
     private static VmEvent terminationEvent(
@@ -299,7 +304,8 @@ public final class VmRecovery {
     /**
      * Restarts the VM on the same server, except in three cases. (1) The server is fenced, is
      * suspected to be down, or has a new incarnation (generation number). (2) Its disk copies are
-     * outdated. (3) It is in maintenance or unhealthy, and another suitable server has capacity.
+     * outdated, or worse than another server's. (3) It is in maintenance or unhealthy, and another
+     * suitable server has capacity.
      */
     private static VmDecisionBuilder restartInPlaceIfPossible(
             VmDecisionBuilder builder, ReplicaId lastReplicaId) {
@@ -324,12 +330,9 @@ public final class VmRecovery {
         if (reasonToLeave.isPresent()) {
             return placeElsewhere(builder, lastReplicaId, reasonToLeave.get());
         }
-        if (PendingChanges.isDue(builder.vm())) {
-            // The new hardware needs its own reservation, and may not fit this server.
-            return VmPlacement.placeOrStop(
-                    builder.addAction(
-                            new VmAction.Release(lastReplicaId.server(), lastReplicaId.epoch())),
-                    List.of());
+        // New hardware needs its own reservation, and may not fit this server.
+        if (PendingChanges.isDue(builder.vm()) || hasBetterCopy(builder, lastReplicaId)) {
+            return placeAnywhere(builder, lastReplicaId);
         }
         return VmPlacement.grantStart(
                 builder,
@@ -338,6 +341,21 @@ public final class VmRecovery {
                         builder.vm().epoch().next(),
                         lastReplicaId.server(),
                         lastReplicaId.incarnation()));
+    }
+
+    private static boolean hasBetterCopy(VmDecisionBuilder builder, ReplicaId lastReplicaId) {
+        var health = builder.vm().copyHealth();
+        var verdict = health.checkOn(lastReplicaId.server()).verdict();
+        return builder.vm().upToDateServers().stream()
+                .anyMatch(server -> verdict.isWorseThan(health.checkOn(server).verdict()));
+    }
+
+    private static VmDecisionBuilder placeAnywhere(
+            VmDecisionBuilder builder, ReplicaId lastReplicaId) {
+        return VmPlacement.placeOrStop(
+                builder.addAction(
+                        new VmAction.Release(lastReplicaId.server(), lastReplicaId.epoch())),
+                List.of());
     }
 
     private static VmDecisionBuilder placeElsewhere(

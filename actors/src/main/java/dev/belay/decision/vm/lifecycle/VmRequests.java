@@ -105,6 +105,7 @@ final class VmRequests {
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
             case VmInput.BeginDiskJob(var job) -> DiskJobs.onJobStarted(state, context, job);
             case VmInput.ReportSharedDisks report -> recordSharedDisks(state, context, report);
+            case VmInput.CopyReport report -> CopyReports.decide(state, context, report);
             case VmInput.Switchover() -> VmSolo.switchover(state, context);
             case VmInput.Migrate(var to) -> VmMigration.onRequest(state, context, to);
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->

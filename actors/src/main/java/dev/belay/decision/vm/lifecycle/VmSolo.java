@@ -58,6 +58,10 @@ final class VmSolo {
                             && shouldIgnorePeerLoss(state, context, reporter) ->
                     VmDecisionBuilder.ignored(
                             "its own disk has failed, and %s may be healthy".formatted(peer));
+            case VmInput.PeerLost(var reporter, _, _)
+                    when reporter.equals(state.secondary())
+                            && DamagedCopies.forbidsTakeover(state) ->
+                    VmDecisionBuilder.ignored("its disk copy is damaged");
             // By reporting its peer as lost, a replica requests permission to continue alone. Its
             // server's reachability is not checked, because the report has just arrived from there.
             case VmInput.PeerLost(var reporter, var peer, var reason)
@@ -74,6 +78,7 @@ final class VmSolo {
                     when primary.equals(state.primary())
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
+                            && !DamagedCopies.forbidsTakeover(state)
                             && ServerEligibility.canContinueWithoutPeer(
                                     context.view(), secondary) ->
                     plannedFailover(
@@ -179,12 +184,16 @@ final class VmSolo {
 
     private static Decision<VmEvent, VmAction> onPrimaryFailed(
             Lockstep state, VmDecisionContext context, VmInput input, String reason) {
-        if (ServerEligibility.canContinueWithoutPeer(context.view(), state.secondary())) {
+        boolean isSecondaryDamaged = DamagedCopies.forbidsTakeover(state);
+        if (!isSecondaryDamaged
+                && ServerEligibility.canContinueWithoutPeer(context.view(), state.secondary())) {
             return failover(state, context, state.secondary(), reason).build();
         }
         boolean areBothServersLost =
                 ReplicaIds.reportsServerLoss(input, state.primary())
-                        && !ServerEligibility.isIncarnationLive(context.view(), state.secondary());
+                        && (isSecondaryDamaged
+                                || !ServerEligibility.isIncarnationLive(
+                                        context.view(), state.secondary()));
         if (!areBothServersLost) {
             return VmDecisionBuilder.ignored(
                     "%s, and %s is not responding; will retry"
@@ -198,7 +207,9 @@ final class VmSolo {
                                         context.at(),
                                         state.primary(),
                                         state.secondary(),
-                                        "both servers are down"))
+                                        isSecondaryDamaged
+                                                ? "the primary's server is down, and the secondary's disk copy is damaged"
+                                                : "both servers are down"))
                         .addAction(new VmAction.StopReplica(state.secondary(), true));
         if (VmRunning.whenRunning((VmState.Running) builder.state(), context, input)
                 instanceof Accepted<VmEvent, VmAction> accepted) {
@@ -249,6 +260,7 @@ final class VmSolo {
         return EvacuationPolicy.replicaToKeepIfPairMustSplit(state, context.view())
                 .filter(survivor ->
                         ServerEligibility.canContinueWithoutPeer(context.view(), survivor))
+                .filter(_ -> !DamagedCopies.forbidsTakeover(state))
                 .map(survivor ->
                         survivor.equals(state.secondary())
                                 ? beginHandOver(state, context, false)
@@ -265,7 +277,13 @@ final class VmSolo {
     }
 
     static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
+        var obstacle = VmMigration.disputeObstacle(state.vm());
+        if (obstacle.isPresent()) {
+            return conflict(
+                    "Cannot switch over VM '%s': %s".formatted(state.name(), obstacle.get()));
+        }
         return state instanceof Lockstep lockstep
+                        && !DamagedCopies.forbidsTakeover(lockstep)
                         && ServerEligibility.canContinueWithoutPeer(
                                 context.view(), lockstep.secondary())
                 ? beginHandOver(lockstep, context, true)
@@ -357,6 +375,7 @@ final class VmSolo {
         return ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
                 ? Optional.of(state.primary())
                 : Optional.of(state.secondary())
+                        .filter(_ -> !DamagedCopies.forbidsTakeover(state))
                         .filter(secondary ->
                                 ServerEligibility.canContinueWithoutPeer(
                                         context.view(), secondary));

@@ -27,6 +27,7 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -68,7 +69,13 @@ public final class VmStateMachine {
             case Absent s -> whenAbsent(s, context, input);
             case Present s ->
                     VmSolo.recordTerminatedLosers(
-                            s, context, input, whenPresent(s, context, input));
+                            s,
+                            context,
+                            input,
+                            Optional.of(input)
+                                    .filter(VmInput.Tick.class::isInstance)
+                                    .flatMap(_ -> DamagedCopies.onTick(s, context))
+                                    .orElseGet(() -> whenPresent(s, context, input)));
         };
     }
 

@@ -55,9 +55,13 @@ public final class OutdatedCopyEligibility {
 
     /** Returns why the VM cannot start on this server, apart from the state of its files. */
     public static Optional<String> serverRefusal(Vm vm, ServerName server, ClusterView view) {
-        if (vm.upToDateServers().contains(server)) {
-            return Optional.of("it is not outdated");
-        }
+        return vm.upToDateServers().contains(server)
+                ? Optional.of("it is not outdated")
+                : choiceRefusal(vm, server, view);
+    }
+
+    /** Like {@link #serverRefusal}, for an operator who may also choose an up-to-date copy. */
+    public static Optional<String> choiceRefusal(Vm vm, ServerName server, ClusterView view) {
         if (!isAvailable(server, view)) {
             return Optional.of("the server is not responding");
         }

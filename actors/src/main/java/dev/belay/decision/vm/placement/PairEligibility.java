@@ -2,6 +2,7 @@ package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.QemuVersions;
@@ -57,7 +58,8 @@ public final class PairEligibility {
             ReplicaId sourceReplica,
             List<PlacementRefusal> priorRefusals) {
         var source = view.server(sourceReplica.server());
-        if (sourceRefusal(purpose, sourceReplica.server(), source).isPresent()) {
+        if (damagedSourceRefusal(vm, sourceReplica).isPresent()
+                || sourceRefusal(purpose, sourceReplica.server(), source).isPresent()) {
             return Stream.empty();
         }
         Predicate<ServerView> isEligible =
@@ -85,7 +87,8 @@ public final class PairEligibility {
             ReplicaId sourceReplica,
             List<PlacementRefusal> priorRefusals) {
         var source = view.server(sourceReplica.server());
-        return sourceRefusal(purpose, sourceReplica.server(), source)
+        return damagedSourceRefusal(vm, sourceReplica)
+                .or(() -> sourceRefusal(purpose, sourceReplica.server(), source))
                 .map(List::of)
                 .orElseGet(() ->
                         view.servers().stream()
@@ -211,6 +214,19 @@ public final class PairEligibility {
      */
     public static boolean areAllDisksMirrored(Vm vm) {
         return vm.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
+    /** Any other copy may hold what the damaged one has lost (safety rule 47). */
+    private static Optional<PlacementRefusal> damagedSourceRefusal(Vm vm, ReplicaId source) {
+        return Optional.of(vm.copyHealth().checkOf(source))
+                .filter(check ->
+                        check.verdict() == CopyVerdict.DAMAGED && vm.diskLender().isEmpty())
+                .map(check ->
+                        new PlacementRefusal(
+                                source.server(),
+                                "the VM is running there, but its disk copy is damaged, and is not copied elsewhere: "
+                                        + check.reason(),
+                                false));
     }
 
     /**

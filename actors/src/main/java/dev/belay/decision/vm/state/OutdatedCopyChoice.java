@@ -21,7 +21,9 @@ import java.util.Set;
 final class OutdatedCopyChoice {
     private OutdatedCopyChoice() {}
 
-    static Vm apply(Vm vm, ServerName server, Epoch firstEpoch) {
+    static Vm apply(Vm vm, VmEvent.OutdatedCopyChosen chosen) {
+        var server = chosen.server();
+        var firstEpoch = chosen.firstEpoch();
         var before = vm.diskHistory();
         var kept = new EpochRange(new Epoch(firstEpoch.value() - 1), firstEpoch);
         var history =

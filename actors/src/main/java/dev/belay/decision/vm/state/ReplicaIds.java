@@ -73,6 +73,20 @@ public final class ReplicaIds {
                 && (current(state).equals(expected) || secondary(state).equals(expected));
     }
 
+    /** A running VM's two replicas. The peer is a mirror or a lockstep secondary. */
+    public record Pair(ReplicaId primary, ReplicaId peer) {}
+
+    /** Returns the VM's replicas if every write reaches both of their disk copies. */
+    public static Optional<Pair> syncedPair(VmState state) {
+        return switch (state) {
+            case Lockstep s when s.spec().isMirrored() ->
+                    Optional.of(new Pair(s.primary(), s.secondary()));
+            case Running s when s.vm().diskLender().isEmpty() ->
+                    s.vm().mirror().map(mirror -> new Pair(s.replicaId(), mirror));
+            default -> Optional.empty();
+        };
+    }
+
     public static boolean isHostedBy(
             ReplicaId replicaId, ServerName server, Incarnation incarnation) {
         return replicaId.server().equals(server) && replicaId.incarnation().equals(incarnation);

@@ -53,7 +53,8 @@ public record Vm(
         @Since(4) List<DiskJob> jobs,
         @Since(4) SharedDiskStatus sharedDisks,
         @Since(4) Optional<PendingChange> pendingChange,
-        @Since(4) Epoch nicsReconnectedAt)
+        @Since(4) Epoch nicsReconnectedAt,
+        @Since(5) CopyHealth copyHealth)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -78,7 +79,8 @@ public record Vm(
                 List.of(),
                 SharedDiskStatus.SAFE,
                 Optional.empty(),
-                Epoch.NONE);
+                Epoch.NONE,
+                CopyHealth.UNKNOWN);
     }
 
     /**
@@ -303,6 +305,11 @@ public record Vm(
 
     public DiskHistory diskHistory() {
         return diskState.diskHistory();
+    }
+
+    /** Returns what a server needs to know in order to find and judge its copy of the disks. */
+    public DiskHistory diskHistoryFor(ServerName server) {
+        return diskHistory().forServer(copyHealth.expectedOn(server));
     }
 
     public PairingAttempts pairingAttempts() {

@@ -1,5 +1,7 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyComparison;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
@@ -88,8 +90,28 @@ public sealed interface VmEvent extends JournalEvent {
      * An operator made this server's outdated copy the VM's only copy (safety rule 35).
      *
      * @param firstEpoch the epoch in which that copy was created
+     * @param acceptsAsIs whether the server must use the copy even if it is damaged
      */
-    record OutdatedCopyChosen(Instant at, ServerName server, Epoch firstEpoch) implements VmEvent {}
+    record OutdatedCopyChosen(
+            Instant at, ServerName server, Epoch firstEpoch, @Since(5) boolean acceptsAsIs)
+            implements VmEvent {
+        public OutdatedCopyChosen(Instant at, ServerName server, Epoch firstEpoch) {
+            this(at, server, firstEpoch, false);
+        }
+    }
+
+    /** A server has judged its copy of the disks (safety rule 46). */
+    record CopyChecked(Instant at, ReplicaId replicaId, long sequence, CopyCheck check)
+            implements VmEvent {}
+
+    /** The next sync to this server sets its copy aside first (safety rule 47). */
+    record CopyKept(Instant at, ServerName server) implements VmEvent {}
+
+    record CopiesCompared(Instant at, ServerName primary, ServerName peer, CopyComparison result)
+            implements VmEvent {}
+
+    record CopyIncidentRecorded(Instant at, long id, ServerName server, String description)
+            implements VmEvent {}
 
     /** The running replica has to grow its disks to the sizes in the spec. */
     record DiskGrowthBegan(Instant at) implements VmEvent {}

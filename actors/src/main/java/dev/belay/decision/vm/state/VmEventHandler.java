@@ -66,7 +66,12 @@ public final class VmEventHandler {
         if (!(state instanceof Present present)) {
             throw corruptHistory(state, event);
         }
-        return withoutStaleDiskJobs(clearFinishedMigration(applyToExistingVm(present, event)));
+        var next = withoutStaleDiskJobs(clearFinishedMigration(applyToExistingVm(present, event)));
+        return next instanceof Present updated
+                ? withVm(
+                        updated,
+                        updated.vm().withCopyHealth(CopyHealthEvents.apply(present, event)))
+                : next;
     }
 
     private static VmState withoutStaleDiskJobs(VmState state) {
@@ -160,8 +165,13 @@ public final class VmEventHandler {
                                                             new Vm.Revert(
                                                                     spec, startAfterRevert)))));
             case VmEvent.VmReverted _ -> withVm(state, DiskChange.revert(vm));
-            case VmEvent.OutdatedCopyChosen(_, var server, var firstEpoch) ->
-                    new Waiting(OutdatedCopyChoice.apply(vm, server, firstEpoch), List.of());
+            case VmEvent.OutdatedCopyChosen chosen ->
+                    new Waiting(OutdatedCopyChoice.apply(vm, chosen), List.of());
+            case VmEvent.CopyChecked _,
+                    VmEvent.CopyKept _,
+                    VmEvent.CopiesCompared _,
+                    VmEvent.CopyIncidentRecorded _ ->
+                    state;
             case VmEvent.DiskJobBegan(_, var job) ->
                     withVm(
                             state,

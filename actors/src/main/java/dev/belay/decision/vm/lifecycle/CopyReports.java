@@ -1,0 +1,114 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.CopyHealth;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ReplicaId;
+import java.util.Optional;
+
+/**
+ * Records what the servers find out about the copies of a VM's disks. {@link DamagedCopies} acts on
+ * it. Servers repeat their reports, which may also arrive late.
+ */
+final class CopyReports {
+    private CopyReports() {}
+
+    static Decision<VmEvent, VmAction> decide(
+            Present state, VmDecisionContext context, VmInput.CopyReport report) {
+        var builder = new VmDecisionBuilder(context, state);
+        return switch (report) {
+            case VmInput.CopyChecked checked -> onChecked(builder, checked);
+            case VmInput.CopyMustBeKept keep -> onMustBeKept(builder, keep);
+            case VmInput.CopiesCompared compared -> onCompared(state, builder, compared);
+            case VmInput.CopyIncident(var id, var server, var description) ->
+                    state.vm().copyHealth().incidents().stream().anyMatch(known -> known.id() == id)
+                            ? VmDecisionBuilder.ignored("the incident is already recorded")
+                            : builder.addEvent(
+                                            new VmEvent.CopyIncidentRecorded(
+                                                    context.at(), id, server, description))
+                                    .build();
+        };
+    }
+
+    private static Decision<VmEvent, VmAction> onChecked(
+            VmDecisionBuilder builder, VmInput.CopyChecked report) {
+        var replica = report.replicaId();
+        var check = report.check();
+        var health = builder.vm().copyHealth();
+        if (!concernsOwnedCopy(builder, replica)
+                || health.copyOn(replica.server())
+                        .filter(known -> !isNews(report, known))
+                        .isPresent()) {
+            return VmDecisionBuilder.ignored("the report is outdated or contains no change");
+        }
+        builder.addEvent(new VmEvent.CopyChecked(builder.at(), replica, report.sequence(), check));
+        if (check.verdict() != CopyVerdict.SOUND
+                && !check.hasSameFinding(health.checkOn(replica.server()))) {
+            builder.addEvent(
+                    new VmEvent.CopyIncidentRecorded(
+                            builder.at(), report.sequence(), replica.server(), describe(check)));
+        }
+        return DamagedCopies.react(builder).build();
+    }
+
+    /** A revert, or an operator's choice of a copy, disowns what earlier replicas had open. */
+    private static boolean concernsOwnedCopy(VmDecisionBuilder builder, ReplicaId replica) {
+        return replica.epoch().isAfter(builder.vm().diskHistory().predecessorEpoch());
+    }
+
+    private static boolean isNews(VmInput.CopyChecked report, CopyHealth.Copy known) {
+        var epoch = report.replicaId().epoch();
+        return epoch.isAfter(known.epoch())
+                || (epoch.equals(known.epoch()) && report.sequence() > known.sequence());
+    }
+
+    private static String describe(CopyCheck check) {
+        return "The copy was found %s: %s."
+                .formatted(check.verdict().isLost() ? "damaged" : "suspect", check.reason());
+    }
+
+    private static Decision<VmEvent, VmAction> onMustBeKept(
+            VmDecisionBuilder builder, VmInput.CopyMustBeKept report) {
+        var server = report.peer().server();
+        var vm = builder.vm();
+        // A late report must not cost the copy that a later sync has completed.
+        boolean isSuperseded = vm.upToDateServers().contains(server);
+        if (isSuperseded
+                || !concernsOwnedCopy(builder, report.peer())
+                || vm.copyHealth().kept().contains(server)) {
+            return VmDecisionBuilder.ignored("the report is outdated or contains no change");
+        }
+        return builder.addEvent(new VmEvent.CopyKept(builder.at(), server))
+                .addEvent(
+                        new VmEvent.CopyIncidentRecorded(
+                                builder.at(),
+                                report.peer().epoch().value(),
+                                server,
+                                "The copy is kept, because it may be better than the one in use on %s: %s."
+                                        .formatted(report.primary().server(), report.reason())))
+                .build();
+    }
+
+    private static Decision<VmEvent, VmAction> onCompared(
+            Present state, VmDecisionBuilder builder, VmInput.CopiesCompared report) {
+        if (!ReplicaIds.syncedPair(state)
+                .equals(Optional.of(new ReplicaIds.Pair(report.primary(), report.peer())))) {
+            return Decision.conflict(
+                    "VM '%s' lost a disk copy or moved during the comparison"
+                            .formatted(state.name()));
+        }
+        builder.addEvent(
+                new VmEvent.CopiesCompared(
+                        builder.at(),
+                        report.primary().server(),
+                        report.peer().server(),
+                        report.result()));
+        return DamagedCopies.react(builder).build();
+    }
+}

@@ -1,0 +1,128 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.state.CopyHealth;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.model.ReplicaId;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Takes a running VM off the worse copy of its disks, so that a resync rebuilds that copy from the
+ * better one (safety rule 47). The reaction follows from the state, so each tick retries it.
+ */
+final class DamagedCopies {
+    private DamagedCopies() {}
+
+    /** Returns empty if there is nothing to do, or if it cannot be done yet. */
+    static Optional<Decision<VmEvent, VmAction>> onTick(Present state, VmDecisionContext context) {
+        return Optional.of(react(new VmDecisionBuilder(context, state)).build())
+                .filter(Decision.Accepted.class::isInstance);
+    }
+
+    static VmDecisionBuilder react(VmDecisionBuilder builder) {
+        var vm = builder.vm();
+        if (builder.state() instanceof Syncing syncing) {
+            return vm.diskLender().isEmpty() ? abortIfDamaged(builder, syncing) : builder;
+        }
+        var loser = ReplicaIds.syncedPair(builder.state()).flatMap(pair -> loserOf(vm, pair));
+        if (loser.isEmpty()) {
+            return builder;
+        }
+        var reason = reason(vm, loser.get());
+        return switch (builder.state()) {
+            case Lockstep lockstep -> split(builder, lockstep, loser.get(), reason);
+            case Running running when loser.get().equals(running.replicaId()) ->
+                    leaveOwnCopy(builder, running, reason);
+            case Running running -> VmMirror.dropMirrorIfSafe(builder, running, reason);
+            default -> builder;
+        };
+    }
+
+    /**
+     * If both files were unlinked, the peer's is rebuilt first, from the primary's open file. If
+     * both copies are damaged, nothing is gained.
+     */
+    private static Optional<ReplicaId> loserOf(Vm vm, ReplicaIds.Pair pair) {
+        var primary = verdictOf(vm, pair.primary());
+        var peer = verdictOf(vm, pair.peer());
+        if (primary.isLost() && primary.isWorseThan(peer)) {
+            return Optional.of(pair.primary());
+        }
+        if (peer.isLost()) {
+            return Optional.of(pair.peer()).filter(_ -> primary != CopyVerdict.DAMAGED);
+        }
+        var disputeLoser = vm.copyHealth().dispute().flatMap(CopyHealth.Dispute::loser);
+        return Stream.of(pair.primary(), pair.peer())
+                .filter(replica -> disputeLoser.equals(Optional.of(replica.server())))
+                .findFirst();
+    }
+
+    private static CopyVerdict verdictOf(Vm vm, ReplicaId replica) {
+        return vm.copyHealth().checkOf(replica).verdict();
+    }
+
+    private static String reason(Vm vm, ReplicaId loser) {
+        var check = vm.copyHealth().checkOf(loser);
+        return check.verdict().isLost()
+                ? "the disk copy on %s is damaged: %s".formatted(loser.server(), check.reason())
+                : "verification found that the disk copy on %s needs a repair"
+                        .formatted(loser.server());
+    }
+
+    /** Returns whether a takeover would run the guest on the only copy that has lost data. */
+    static boolean forbidsTakeover(Lockstep state) {
+        return verdictOf(state.vm(), state.secondary()) == CopyVerdict.DAMAGED
+                && verdictOf(state.vm(), state.primary()) != CopyVerdict.DAMAGED;
+    }
+
+    private static VmDecisionBuilder abortIfDamaged(VmDecisionBuilder builder, Syncing state) {
+        var vm = state.vm();
+        if (verdictOf(vm, state.primary()) == CopyVerdict.DAMAGED) {
+            return VmPairing.abortSync(builder, state, reason(vm, state.primary()), false);
+        }
+        return verdictOf(vm, state.secondary()).isLost()
+                ? VmPairing.abortSync(builder, state, reason(vm, state.secondary()), false)
+                : builder;
+    }
+
+    private static VmDecisionBuilder split(
+            VmDecisionBuilder builder, Lockstep state, ReplicaId loser, String reason) {
+        var winner = loser.equals(state.primary()) ? state.secondary() : state.primary();
+        if (!ServerEligibility.canContinueWithoutPeer(builder.view(), winner)) {
+            return builder;
+        }
+        VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
+        return VmSolo.goSolo(builder.addFailoverStep(reason), winner, loser, reason);
+    }
+
+    /**
+     * A VM that also has other kinds of disks cannot borrow the mirror's. It migrates while its
+     * open file still has the data, and restarts otherwise.
+     */
+    private static VmDecisionBuilder leaveOwnCopy(
+            VmDecisionBuilder builder, Running state, String reason) {
+        var vm = state.vm();
+        var mirror = vm.mirror().orElseThrow();
+        if (!ServerEligibility.canContinueWithoutPeer(builder.view(), mirror)
+                || !ServerEligibility.isEligibleToRun(builder.view(), state.replicaId())) {
+            return builder;
+        }
+        if (PairEligibility.areAllDisksMirrored(vm)) {
+            return BorrowedDisks.borrowDisks(builder, state.replicaId(), mirror, reason);
+        }
+        return verdictOf(vm, state.replicaId()) == CopyVerdict.DAMAGED
+                ? VmRecovery.killForRestart(builder, state.replicaId(), reason, true)
+                : VmMigration.beginIfPossible(builder, state, mirror.server());
+    }
+}

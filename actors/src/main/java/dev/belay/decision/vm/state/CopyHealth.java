@@ -1,0 +1,217 @@
+package dev.belay.decision.vm.state;
+
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyComparison;
+import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.DiskPosition;
+import dev.belay.decision.DiskRange;
+import dev.belay.decision.ExpectedCopy;
+import dev.belay.model.Epoch;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
+import io.soabase.recordbuilder.core.RecordBuilder;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * What the servers have reported about the copies of a VM's mirrored disks (safety rules 46 to 48).
+ * It never changes which copies are up to date.
+ *
+ * @param copies each server's latest report
+ * @param chosen the server whose copy an operator has accepted as it is, until the VM has started
+ * @param kept the servers whose copies may be better than the one in use
+ * @param trackedSince when the first report arrived
+ * @param comparedAt when a comparison last reached the end of the disks
+ * @param resumeAt where the unfinished comparison goes on
+ * @param incidents the latest ones, newest last
+ */
+@RecordBuilder
+public record CopyHealth(
+        List<Copy> copies,
+        Optional<ServerName> chosen,
+        List<ServerName> kept,
+        Optional<Instant> trackedSince,
+        Optional<Instant> comparedAt,
+        Optional<DiskPosition> resumeAt,
+        Optional<Dispute> dispute,
+        List<Incident> incidents)
+        implements CopyHealthBuilder.With {
+    public static final CopyHealth UNKNOWN =
+            new CopyHealth(
+                    List.of(),
+                    Optional.empty(),
+                    List.of(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    List.of());
+
+    private static final int MAX_INCIDENTS = 10;
+
+    public CopyHealth {
+        copies = List.copyOf(copies);
+        kept = List.copyOf(kept);
+        incidents = List.copyOf(incidents);
+    }
+
+    /**
+     * One server's report.
+     *
+     * @param epoch that of the reporting replica
+     * @param sequence orders the reports of that replica
+     */
+    public record Copy(ServerName server, Epoch epoch, long sequence, CopyCheck check) {}
+
+    /**
+     * Differences between two copies. They stay on record until a sync or a comparison ends them.
+     *
+     * @param bytes a lower bound
+     * @param loser the server whose copy has to be resynced from the other one
+     */
+    public record Dispute(
+            Instant since,
+            List<ServerName> servers,
+            List<DiskRange> ranges,
+            long bytes,
+            Optional<ServerName> loser) {
+        public Dispute {
+            servers = List.copyOf(servers);
+            ranges = List.copyOf(ranges);
+        }
+    }
+
+    /**
+     * Something that the operator should know about a copy, even if Belay has repaired it.
+     *
+     * @param id identifies repeats of the same report
+     * @param isAcknowledged whether an operator has since verified the disks
+     */
+    public record Incident(
+            long id, Instant at, ServerName server, String description, boolean isAcknowledged) {
+        Incident acknowledged() {
+            return new Incident(id, at, server, description, true);
+        }
+    }
+
+    public Optional<Copy> copyOn(ServerName server) {
+        return copies.stream().filter(copy -> copy.server().equals(server)).findFirst();
+    }
+
+    /** Returns the server's last check. A copy without one counts as sound. */
+    public CopyCheck checkOn(ServerName server) {
+        return copyOn(server).map(Copy::check).orElseGet(() -> CopyCheck.sound(0));
+    }
+
+    /** Like {@link #checkOn}, but ignores what earlier replicas on that server have reported. */
+    public CopyCheck checkOf(ReplicaId replica) {
+        return copyOn(replica.server())
+                .filter(copy -> copy.epoch().equals(replica.epoch()))
+                .map(Copy::check)
+                .orElseGet(() -> CopyCheck.sound(0));
+    }
+
+    public ExpectedCopy expectedOn(ServerName server) {
+        var check = checkOn(server);
+        return new ExpectedCopy(
+                check.counter(),
+                Optional.of(check.reason()).filter(_ -> check.verdict() == CopyVerdict.SUSPECT),
+                chosen.equals(Optional.of(server)),
+                kept.contains(server),
+                dispute.filter(open -> open.servers().contains(server))
+                        .map(Dispute::ranges)
+                        .orElse(List.of()));
+    }
+
+    /** The expected counter never falls, or a refused copy would pass at the next attempt. */
+    CopyHealth afterCheck(Instant at, ReplicaId replica, long sequence, CopyCheck check) {
+        var server = replica.server();
+        long counter = Math.max(check.counter(), checkOn(server).counter());
+        var copy =
+                new Copy(
+                        server,
+                        replica.epoch(),
+                        sequence,
+                        new CopyCheck(counter, check.verdict(), check.reason()));
+        return with().trackedSince(trackedSince.or(() -> Optional.of(at)))
+                .copies(
+                        Stream.concat(
+                                        copies.stream()
+                                                .filter(other -> !other.server().equals(server)),
+                                        Stream.of(copy))
+                                .sorted(Comparator.comparing(other -> other.server().value()))
+                                .toList())
+                .build();
+    }
+
+    CopyHealth keeping(ServerName server) {
+        return withKept(Stream.concat(kept.stream(), Stream.of(server)).distinct().toList());
+    }
+
+    /**
+     * A sync ends the doubt about its source, but only the target is compared with it. Any other
+     * copy may be the better one, and must be kept from then on.
+     */
+    CopyHealth beforeSync(ServerName source, ServerName target) {
+        var rivals =
+                checkOn(source).verdict() == CopyVerdict.SUSPECT
+                        ? copies.stream().map(Copy::server)
+                        : dispute.stream().flatMap(open -> open.servers().stream());
+        var health = this;
+        for (var server : rivals.toList()) {
+            health =
+                    server.equals(source) || server.equals(target)
+                            ? health
+                            : health.keeping(server);
+        }
+        return health;
+    }
+
+    CopyHealth afterSync(ServerName target) {
+        return with().kept(kept.stream().filter(server -> !server.equals(target)).toList())
+                .dispute(Optional.empty())
+                .build();
+    }
+
+    CopyHealth afterComparison(Instant at, List<ServerName> servers, CopyComparison result) {
+        var earlier =
+                dispute.stream()
+                        .flatMap(open -> open.ranges().stream())
+                        .filter(range -> !result.covers(range))
+                        .toList();
+        var ranges =
+                DiskRange.cover(
+                        Stream.concat(earlier.stream(), result.differences().stream()).toList());
+        var remaining = dispute.filter(_ -> !earlier.isEmpty());
+        var updated =
+                new Dispute(
+                        dispute.map(Dispute::since).orElse(at),
+                        servers,
+                        ranges,
+                        Math.max(result.differingBytes(), remaining.map(Dispute::bytes).orElse(0L)),
+                        result.loser().or(() -> remaining.flatMap(Dispute::loser)));
+        return with().comparedAt(result.resumeAt().isEmpty() ? Optional.of(at) : comparedAt)
+                .resumeAt(result.resumeAt())
+                .dispute(Optional.of(updated).filter(_ -> !ranges.isEmpty()))
+                .incidents(
+                        result.isAllClear()
+                                ? incidents.stream().map(Incident::acknowledged).toList()
+                                : incidents)
+                .build();
+    }
+
+    CopyHealth withIncident(Incident incident) {
+        return withIncidents(
+                Stream.concat(incidents.stream(), Stream.of(incident))
+                        .skip(Math.max(0, incidents.size() + 1 - MAX_INCIDENTS))
+                        .toList());
+    }
+
+    /** Forgets the copies, because the VM has disowned them. */
+    CopyHealth withoutCopies() {
+        return UNKNOWN.withIncidents(incidents);
+    }
+}

@@ -1,0 +1,38 @@
+package dev.belay.decision.vm.state;
+
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import java.util.List;
+import java.util.Optional;
+
+/** Applies a VM's events to its {@link CopyHealth}. */
+final class CopyHealthEvents {
+    private CopyHealthEvents() {}
+
+    static CopyHealth apply(Present before, VmEvent event) {
+        var health = before.vm().copyHealth();
+        // A guest that runs on its mirror's disks migrates without a sync of the disks.
+        boolean syncsDisks = before.vm().diskLender().isEmpty();
+        return switch (event) {
+            case VmEvent.CopyChecked(var at, var replica, var sequence, var check) ->
+                    health.afterCheck(at, replica, sequence, check);
+            case VmEvent.CopyKept(_, var server) -> health.keeping(server);
+            case VmEvent.CopiesCompared(var at, var primary, var peer, var result) ->
+                    health.afterComparison(at, List.of(primary, peer), result);
+            case VmEvent.CopyIncidentRecorded(var at, var id, var server, var description) ->
+                    health.withIncident(
+                            new CopyHealth.Incident(id, at, server, description, false));
+            case VmEvent.PairGranted(_, var primary, var secondary) when syncsDisks ->
+                    health.beforeSync(primary.server(), secondary.server());
+            case VmEvent.MirrorReached reached -> health.afterSync(reached.mirror().server());
+            case VmEvent.LockstepReached reached -> health.afterSync(reached.secondary().server());
+            case VmEvent.SoloGranted solo when syncsDisks && before instanceof Syncing ->
+                    health.afterSync(solo.winner().server());
+            case VmEvent.OutdatedCopyChosen(_, var server, _, var acceptsAsIs) ->
+                    health.withoutCopies().withChosen(Optional.of(server).filter(_ -> acceptsAsIs));
+            case VmEvent.VmReverted _ -> health.withoutCopies();
+            case VmEvent.VmStarted _ -> health.withChosen(Optional.empty());
+            default -> health;
+        };
+    }
+}
