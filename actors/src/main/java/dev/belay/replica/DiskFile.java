@@ -1,6 +1,7 @@
 package dev.belay.replica;
 
 import dev.belay.model.Epoch;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.Instant;
@@ -16,6 +17,7 @@ import java.util.Optional;
  * @param usedMiB the space allocated on the server's disk, excluding holes
  * @param complete false if the copy is partial or its latest writes are still in separate overlay
  *     files
+ * @param note why Belay has kept the file, if it is a bad copy or holds overwritten sectors
  */
 public record DiskFile(
         VmName vm,
@@ -26,4 +28,28 @@ public record DiskFile(
         int sizeMiB,
         int usedMiB,
         @WireName("written") Instant modifiedAt,
-        @WireName("whole") boolean complete) {}
+        @WireName("whole") boolean complete,
+        @Since(5) Optional<String> note) {
+    public DiskFile(
+            VmName vm,
+            String disk,
+            String path,
+            boolean movedAside,
+            Optional<Epoch> firstEpoch,
+            int sizeMiB,
+            int usedMiB,
+            Instant modifiedAt,
+            boolean complete) {
+        this(
+                vm,
+                disk,
+                path,
+                movedAside,
+                firstEpoch,
+                sizeMiB,
+                usedMiB,
+                modifiedAt,
+                complete,
+                Optional.empty());
+    }
+}

@@ -120,7 +120,11 @@ public interface ServerInspector {
      * where it only prepares the comparison and returns an empty channel. Then call it on the
      * primary server, whose channel reports progress and the result.
      */
-    CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replica, boolean repair);
+    CompletionStage<DataChannel> verifyDiskCopies(
+            ReplicaId replica, boolean repair, Optional<ComparisonRequest> request);
+
+    /** Lets this server stamp its disk copies, and report on them. This method blocks. */
+    void enableCopyChecks();
 
     BackupStore backups();
 

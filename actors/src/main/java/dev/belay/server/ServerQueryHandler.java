@@ -15,6 +15,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.FutureFailures;
+import dev.belay.replica.ComparisonRequest;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
 import dev.belay.replica.DiskCopyStatus;
@@ -338,13 +339,23 @@ public final class ServerQueryHandler {
 
     public record BridgesListed(List<String> names) implements Response {}
 
-    /** Compares a VM's disks with the copies on the VM's second server. */
-    public record VerifyDisks(ReplicaId replica, boolean repair, ActorRef<ChannelOpened> replyTo)
+    /**
+     * Compares a VM's disks with the copies on the VM's second server.
+     *
+     * @param request present if the sender records the result in the cluster log
+     */
+    public record VerifyDisks(
+            ReplicaId replica,
+            boolean repair,
+            ActorRef<ChannelOpened> replyTo,
+            @Since(5) Optional<ComparisonRequest> request)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
             replyWithChannel(
-                    context.inspector().verifyDiskCopies(replica, repair), replyTo, context);
+                    context.inspector().verifyDiskCopies(replica, repair, request),
+                    replyTo,
+                    context);
         }
     }
 

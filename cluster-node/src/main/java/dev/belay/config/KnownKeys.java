@@ -98,6 +98,7 @@ final class KnownKeys {
                 "cluster.look-before-founding",
                 "cluster.version-after");
         register(DurationSetting.withMinUnitlessMillis(100).orOff(), "fencing.after-silence");
+        register(DurationSetting.typicallyMinutesOrHours().orOff(), "mirror.compare-interval");
         register(
                 DurationSetting.withMinUnitlessMillis(10),
                 "journal.election-timeout-min",

@@ -253,6 +253,12 @@ public final class NodeSettings {
         return BridgeSettings.gateways(config);
     }
 
+    /** Returns zero if disk copies are not compared on a schedule. */
+    public Duration compareInterval() {
+        var key = "mirror.compare-interval";
+        return DurationSetting.isOff(stringValue(key)) ? Duration.ZERO : duration(key);
+    }
+
     public QemuSettings qemu() {
         return new QemuSettings(
                 QemuSettings.findProgram(stringValue("qemu.system"), "qemu-system-x86_64"),
@@ -278,7 +284,8 @@ public final class NodeSettings {
                         lockstepHeartbeatTimeout(),
                         preflightCacheDir()),
                 new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()),
-                storage());
+                storage(),
+                Optional.of(dataDir().resolve("copy-counters")));
     }
 
     private StorageSettings storage() {

@@ -28,6 +28,7 @@ import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.feature.upgrade.LowestVersionGuard;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.GuestHealthTask;
+import dev.belay.feature.vm.ScheduledComparisons;
 import dev.belay.feature.vm.SharedDiskMonitor;
 import dev.belay.feature.vm.VmFeature;
 import dev.belay.feature.vm.VmRenamer;
@@ -117,6 +118,7 @@ final class Features {
                         VmFeature::resources,
                         GuestHealthTask.of(node),
                         SharedDiskMonitor.createTask(node),
+                        ScheduledComparisons.createTask(node),
                         VmRenamer.createTask(node)));
         var stagingArea =
                 dependencies

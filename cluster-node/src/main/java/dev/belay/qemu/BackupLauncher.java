@@ -135,7 +135,8 @@ final class BackupLauncher {
         return backup.progressChannel();
     }
 
-    private BackupSource sourceForRunningVm(ReplicaId replicaId, Runnable releaseDisks) {
+    private BackupSource sourceForRunningVm(ReplicaId replicaId, Runnable releaseDisks)
+            throws IOException {
         var replica =
                 context.replicas()
                         .find(replicaId)
@@ -145,6 +146,7 @@ final class BackupLauncher {
                 .ifPresent(reason -> {
                     throw new HypervisorException(reason, false);
                 });
+        replica.copy().requireFilesInPlace();
         return new SnapshotSource(
                 context.settings(),
                 replica,

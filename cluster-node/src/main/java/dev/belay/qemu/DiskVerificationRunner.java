@@ -5,17 +5,20 @@ import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.VmName;
 import dev.belay.os.Await;
-import dev.belay.os.TimeMark;
 import dev.belay.qemu.pair.ChecksumProvider;
-import dev.belay.qemu.pair.DiskVerification;
 import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.pair.UnrecordedDifferences;
+import dev.belay.replica.ComparisonRequest;
 import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,12 +29,16 @@ import org.slf4j.LoggerFactory;
 final class DiskVerificationRunner {
     private static final Logger log = LoggerFactory.getLogger(DiskVerificationRunner.class);
 
-    private static final Duration RESYNC_START_TIMEOUT = Duration.ofMinutes(2);
+    /** Long enough for a scheduled comparison to finish its slice. */
+    private static final Duration YIELD_TIMEOUT = Duration.ofMinutes(5);
 
     private static final Duration PEER_LOSS_DETECTION_TIMEOUT = Duration.ofSeconds(2);
 
     private final HypervisorContext context;
     private final PairRegistry pairs;
+
+    /** The VMs with a scheduled comparison. It yields to one that an operator has asked for. */
+    private final Set<VmName> scheduled = ConcurrentHashMap.newKeySet();
 
     DiskVerificationRunner(HypervisorContext context, PairRegistry pairs) {
         this.context = context;
@@ -41,8 +48,15 @@ final class DiskVerificationRunner {
     /**
      * Starts the verification. The primary compares the copies, while the secondary only provides
      * checksums. Must be called on the VM's work queue.
+     *
+     * @param recorded present if the sender records the result in the cluster log
      */
-    DataChannel start(ReplicaId replicaId, boolean repair) throws IOException {
+    DataChannel start(ReplicaId replicaId, boolean repair, Optional<ComparisonRequest> recorded)
+            throws IOException {
+        var request =
+                recorded.orElseGet(() ->
+                        ComparisonRequest.whole(
+                                Optional.of(replicaId.server()).filter(_ -> repair)));
         var member =
                 pairs.find(replicaId)
                         .filter(candidate ->
@@ -58,8 +72,13 @@ final class DiskVerificationRunner {
         if (member.state().isSecondary()) {
             ChecksumProvider.offerForVerification(context.settings(), member);
             job.close();
-        } else if (context.vmsBeingVerified().add(replicaId.vm())) {
-            job.start("verify-" + replicaId.vm(), _ -> run(member, repair, job));
+        } else if (request.isScheduled()
+                ? !context.vmsBeingVerified().contains(replicaId.vm())
+                        && scheduled.add(replicaId.vm())
+                : context.vmsBeingVerified().add(replicaId.vm())) {
+            job.start(
+                    "verify-" + replicaId.vm(),
+                    _ -> run(member, request, recorded.isPresent(), job));
         } else {
             throw new HypervisorException(
                     "VM '%s' is already being verified".formatted(replicaId.vm()), false);
@@ -71,7 +90,7 @@ final class DiskVerificationRunner {
     List<Concern> diskMismatchConcerns() {
         return context.replicas().all().stream()
                 .flatMap(replica -> pairs.find(replica.replicaId()).stream())
-                .filter(DiskVerification::hasDifferences)
+                .filter(UnrecordedDifferences::exist)
                 .map(member ->
                         diskMismatchConcern(member.replica().replicaId(), member.state().peer()))
                 .toList();
@@ -88,16 +107,28 @@ final class DiskVerificationRunner {
                         .formatted(primary.server(), primary.vm()));
     }
 
-    private void run(PairMember member, boolean repair, ProgressJob job) {
+    private void run(
+            PairMember member, ComparisonRequest request, boolean isRecorded, ProgressJob job) {
         var vm = member.replica().replicaId().vm();
         ProgressLine result;
         try {
-            result = ProgressLine.succeeded(verify(member, repair, job));
+            // The peer serves one comparison at a time.
+            if (!request.isScheduled()
+                    && !Await.until(YIELD_TIMEOUT, 20, () -> !scheduled.contains(vm))) {
+                throw new IOException("a scheduled comparison is still waiting for a disk");
+            }
+            result =
+                    ProgressLine.succeeded(
+                            new VerificationJob(context, pairs, member, job)
+                                    .run(
+                                            request,
+                                            isRecorded,
+                                            () -> context.vmsBeingVerified().contains(vm)));
         } catch (IOException | RuntimeException e) {
             log.warn("Verification of {} failed", vm, e);
             result = ProgressLine.failed(describeFailure(member, e, job));
         } finally {
-            context.vmsBeingVerified().remove(vm);
+            (request.isScheduled() ? scheduled : context.vmsBeingVerified()).remove(vm);
         }
         job.send(result);
     }
@@ -118,62 +149,5 @@ final class DiskVerificationRunner {
         return replicationWasInterrupted
                 ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
                 : String.valueOf(failure.getMessage());
-    }
-
-    private Map<String, Object> verify(PairMember member, boolean repair, ProgressJob job)
-            throws IOException {
-        var replicaId = member.replica().replicaId();
-        var verification = new DiskVerification(context.settings(), member, job::isCanceled);
-        var differingBytesByDisk =
-                verification.compare(context.bulkQueue(), job.nonThrowingReporter());
-        boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(bytes -> bytes > 0);
-        if (copiesDiffer) {
-            log.warn(
-                    "The disk copies of {} differ. Bytes per disk: {}",
-                    replicaId.vm(),
-                    differingBytesByDisk);
-        }
-        if (copiesDiffer && repair) {
-            context.workQueue().runVoidExclusively(replicaId.vm(), verification::markPeerOutdated);
-            job.send(
-                    ProgressLine.ofWarning(
-                            "the copies differ; the VM is unprotected until the resync completes"));
-            job.nonThrowingReporter().reportPercent(95);
-        } else if (copiesDiffer) {
-            context.workQueue().runVoidExclusively(replicaId.vm(), verification::recordDifferences);
-        }
-        return Map.of(
-                "server",
-                replicaId.server().value(),
-                "peer",
-                member.state().peer().server().value(),
-                "differingBytes",
-                differingBytesByDisk,
-                "repaired",
-                copiesDiffer && repair && awaitResync(member, job));
-    }
-
-    /**
-     * Waits for a resync, and returns whether the copies are in sync again. The resync has started
-     * once the VM has a new {@link PairMember} object.
-     */
-    private boolean awaitResync(PairMember previousMember, ProgressJob job) {
-        var waitingSince = TimeMark.now();
-        while (!job.isCanceled()
-                && previousMember.replica().isRunning()
-                && Await.sleepMillis(100)) {
-            var newMember =
-                    pairs.find(previousMember.replica().replicaId())
-                            .filter(member -> member != previousMember);
-            if (newMember.filter(PairMember::writesToBothCopies).isPresent()) {
-                return true;
-            }
-            if (newMember.isPresent()) {
-                waitingSince = TimeMark.now();
-            } else if (waitingSince.isOlderThan(RESYNC_START_TIMEOUT)) {
-                break;
-            }
-        }
-        return false;
     }
 }

@@ -99,7 +99,8 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             nodeSettings.timeout(),
                             PairSettings.SELF_TEST,
                             nodeSettings.confinement(),
-                            nodeSettings.storage());
+                            nodeSettings.storage(),
+                            Optional.empty());
             // Cleanup finds tap devices by a short hash of the server name. Try names until the
             // trial's hash differs from the node's. Otherwise, cleanup would delete the tap devices
             // of real VMs.

@@ -47,6 +47,7 @@ final class PairRegistry {
     private final PacketFilter packetFilter;
     private final DiskCopyFiles diskCopies;
     private final Consumer<ReplicaEvent> listener;
+    private final VmWorkQueue workQueue;
     private final Map<ReplicaId, PairMember> members = new ConcurrentHashMap<>();
 
     /**
@@ -65,7 +66,9 @@ final class PairRegistry {
             QemuSettings settings,
             PacketFilter packetFilter,
             DiskCopyFiles diskCopies,
-            Consumer<ReplicaEvent> listener) {
+            Consumer<ReplicaEvent> listener,
+            VmWorkQueue workQueue) {
+        this.workQueue = workQueue;
         this.settings = settings;
         this.packetFilter = packetFilter;
         this.diskCopies = diskCopies;
@@ -95,7 +98,15 @@ final class PairRegistry {
     }
 
     PairMember register(Replica replica, PairState state) {
-        var member = new PairMember(settings, replica, diskCopies, packetFilter, listener, state);
+        var member =
+                new PairMember(
+                        settings,
+                        replica,
+                        diskCopies,
+                        packetFilter,
+                        listener,
+                        (vm, step) -> workQueue.runVoidExclusively(vm, step::run),
+                        state);
         members.put(replica.replicaId(), member);
         member.start();
         stallDetector.start();

@@ -53,7 +53,8 @@ public final class QemuHypervisor implements AutoCloseable {
                         settings,
                         context.packetFilter(),
                         context.diskCopies(),
-                        this::onReplicaEvent);
+                        this::onReplicaEvent,
+                        context.workQueue());
         var syncManager =
                 new PairSyncManager(
                         settings,

@@ -15,6 +15,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
+import dev.belay.qemu.disk.CopyCounters;
 import dev.belay.qemu.disk.DiskCopyInspection;
 import dev.belay.qemu.disk.DiskCopyInventory;
 import dev.belay.qemu.libvirt.DomainCheck;
@@ -28,6 +29,7 @@ import dev.belay.qemu.storage.CheckedDisks;
 import dev.belay.qemu.storage.SharedDiskInspector;
 import dev.belay.qemu.storage.SharedDiskWriter;
 import dev.belay.replica.BackupStore;
+import dev.belay.replica.ComparisonRequest;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
 import dev.belay.replica.DiskCopyStatus;
@@ -283,7 +285,7 @@ final class QemuServerInspector implements ServerInspector {
     public CompletionStage<DiskCopyStatus> inspectDiskCopy(VmName vm, DiskHistory history) {
         return VmWorkQueue.runInBackground(
                 "inspect the disks of " + vm,
-                () -> DiskCopyInspection.inspect(context.diskCopies().paths(), vm, history));
+                () -> DiskCopyInspection.inspect(context.settings(), vm, history));
     }
 
     @Override
@@ -377,12 +379,22 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     @Override
-    public CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replicaId, boolean repair) {
+    public CompletionStage<DataChannel> verifyDiskCopies(
+            ReplicaId replicaId, boolean repair, Optional<ComparisonRequest> request) {
         return context.workQueue()
                 .submit(
                         "verify " + replicaId,
                         replicaId.vm(),
-                        () -> verificationRunner.start(replicaId, repair));
+                        () -> verificationRunner.start(replicaId, repair, request));
+    }
+
+    @Override
+    public void enableCopyChecks() {
+        try {
+            new CopyCounters(context.settings()).enable();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.qemu.backup.Backup;
+import dev.belay.qemu.mirror.SectorRewriter;
 import dev.belay.qemu.pair.PairMember;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairState;
@@ -17,6 +18,7 @@ import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -146,8 +148,10 @@ final class ReplicaReattacher {
                     replica.leaseExemption().restore(context.packetFilter());
                     if (!replica.manifest().hasAbandonedLocalDisks()) {
                         replica.changes().reattach(context.settings());
+                        replica.copy().reattach(context.settings());
                     }
                     replica.connections().reattach(REATTACH_TIMEOUT);
+                    resumeAfterInterruptedRepair(replica);
                     member.filter(pairMember ->
                                     pairMember.state().stage() == PairState.Stage.SYNCING)
                             .ifPresent(this::rollBackInterruptedSync);
@@ -210,6 +214,28 @@ final class ReplicaReattacher {
                     "{} could not resume on the other server's disks",
                     member.replica().replicaId(),
                     e);
+        }
+    }
+
+    private void resumeAfterInterruptedRepair(Replica replica) {
+        try {
+            // QEMU answers no command while its watchdog keeps it paused.
+            while (Files.exists(replica.files().repairMarker())
+                    && replica.qmp() == null
+                    && replica.isRunning()
+                    && !replica.isDetached()
+                    && Await.sleepMillis(100)) {
+                log.debug("{} is still paused for a repair", replica.replicaId());
+            }
+            if (Files.exists(replica.files().repairMarker())) {
+                context.workQueue()
+                        .runVoidExclusively(
+                                replica.replicaId().vm(),
+                                () -> SectorRewriter.resumeIfLeftPaused(replica));
+            }
+        } catch (IOException | RuntimeException e) {
+            log.error(
+                    "{} was paused for a repair, and could not be resumed", replica.replicaId(), e);
         }
     }
 

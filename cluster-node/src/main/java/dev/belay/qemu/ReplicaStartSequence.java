@@ -129,7 +129,7 @@ final class ReplicaStartSequence {
         this.replica = replica;
         this.leaseDeadline = leaseDeadline;
         this.throwIfAborted = throwIfAborted;
-        this.diskFiles = new DiskFiles(settings);
+        this.diskFiles = new DiskFiles(settings, replica.copy());
         this.fileAccess = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
         this.processes = new ReplicaProcesses(settings, replica, leaseDeadline, throwIfAborted);
@@ -326,7 +326,7 @@ final class ReplicaStartSequence {
         LockstepRepairs.requireFlashRepairIfNeeded(replica);
         var pairQmp = new PairQmp(replica.replicaId(), () -> qmp);
         var address = new ColoSecondary(settings, replica).listen(pairQmp);
-        offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP);
+        offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP, history);
         markPrepared(primary, address);
     }
 
@@ -340,7 +340,7 @@ final class ReplicaStartSequence {
         fileAccess.allowDisks(DiskFiles.writableSharedDiskIndexes(spec));
         var qmp = launchTargetQemu(sizesOfDisksOpenedAfterMigration());
         throwIfAborted.run();
-        offerIncrementalResync(storageQmp(), PairPurpose.MIGRATION);
+        offerIncrementalResync(storageQmp(), PairPurpose.MIGRATION, history);
         markPrepared(
                 primary,
                 new MigrationTarget(settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
@@ -412,7 +412,7 @@ final class ReplicaStartSequence {
                 (vmSpec, epoch) -> baseEpoch = diskFiles.prepareMirror(vmSpec, epoch, history),
                 spec.mirroredDiskIndexes());
         throwIfAborted.run();
-        offerIncrementalResync(storageQmp(), PairPurpose.MIRROR);
+        offerIncrementalResync(storageQmp(), PairPurpose.MIRROR, history);
         replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         var address =
                 PairAddress.forMirror(settings.nbdAddress(), replica.manifest().nbdPort())
@@ -435,8 +435,10 @@ final class ReplicaStartSequence {
      * Exports a {@link FlushCounter}, the change maps and disk checksums, so that the primary can
      * copy only the blocks that differ. Also exports the list of {@link IntactDisks}.
      */
-    private void offerIncrementalResync(PairQmp exporterQmp, PairPurpose purpose)
-            throws IOException {
+    private void offerIncrementalResync(
+            PairQmp exporterQmp, PairPurpose purpose, DiskHistory history) throws IOException {
+        var _ = replica.copy().onSyncBeginning();
+        replica.changes().markChanged(settings, history.expectedCopy().disputed());
         if (replica.spec().isMirrored()) {
             IntactDisks.fileToExport(new DiskCopyPaths(settings), replica.spec().name())
                     .ifPresent(file -> exporterQmp.exportFile(IntactDisks.EXPORT_NAME, file));
@@ -649,10 +651,10 @@ final class ReplicaStartSequence {
     private void rollBack() {
         try {
             cleaner.killAndRemove(replica.files(), Optional.of(replica.manifest()));
-            replica.changes().close();
+            replica.closeDisks();
             replica.files().delete();
         } catch (IOException | RuntimeException e) {
-            replica.changes().stop();
+            replica.releaseDisks();
 
             // The manifest is kept, so that a later cleanup can find the leftovers.
             log.error("{}: cleanup failed", replica.replicaId(), e);

@@ -114,7 +114,7 @@ final class ReplicaTerminator {
         }
         files.delete();
         if (replica != null) {
-            replica.changes().stop();
+            replica.releaseDisks();
             pairs.onReplicaExited(replica.replicaId());
             context.replicas().remove(replica);
         }

@@ -51,7 +51,7 @@ class PairSyncManagerTest {
         var settings = SettingsWithoutQemu.create(dir, Optional.empty());
         var packetFilter = new PacketFilter("belay_test", Duration.ofMillis(250));
         var diskCopies = new DiskCopyFiles(settings);
-        pairs = new PairRegistry(settings, packetFilter, diskCopies, _ -> {});
+        pairs = new PairRegistry(settings, packetFilter, diskCopies, _ -> {}, new VmWorkQueue());
         syncManager = new PairSyncManager(settings, packetFilter, pairs, LinkMeter.NONE, _ -> 0);
         var files = ReplicaFiles.of(settings.runDir(), WEB, PRIMARY_REPLICA_ID.epoch());
         Files.createDirectories(files.dir());

@@ -207,10 +207,14 @@ class RealDataPathTest {
                         lab.b
                                 .hypervisor()
                                 .inspector()
-                                .verifyDiskCopies(lab.replicaId(peerEpoch), repair))
+                                .verifyDiskCopies(
+                                        lab.replicaId(peerEpoch), repair, Optional.empty()))
                 .close();
         return awaitResult(
-                lab.a.hypervisor().inspector().verifyDiskCopies(lab.replicaId(1), repair));
+                lab.a
+                        .hypervisor()
+                        .inspector()
+                        .verifyDiskCopies(lab.replicaId(1), repair, Optional.empty()));
     }
 
     private static String lastLine(DataChannel channel) throws IOException {

@@ -379,7 +379,7 @@ class RealMirrorTest {
         lab.start(lab.a, 1);
 
         var address = prepareMirror(2);
-        assertThat(DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN).problem())
+        assertThat(DiskCopyInspection.inspect(lab.b.settings, vm, DiskHistory.HAS_RUN).problem())
                 .isEmpty();
 
         awaitResult(
@@ -388,7 +388,7 @@ class RealMirrorTest {
                         .pairs()
                         .sync(lab.replicaId(1), lab.replicaId(2), address, (_, _) -> {}));
         assertThat(
-                        DiskCopyInspection.inspect(copies.paths(), vm, DiskHistory.HAS_RUN)
+                        DiskCopyInspection.inspect(lab.b.settings, vm, DiskHistory.HAS_RUN)
                                 .problem()
                                 .orElseThrow())
                 .contains("incomplete");

@@ -22,6 +22,7 @@ import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.BackupStore;
+import dev.belay.replica.ComparisonRequest;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DataChannel;
 import dev.belay.replica.DiskCopyStatus;
@@ -307,7 +308,11 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replicaId, boolean repair) {
+    public void enableCopyChecks() {}
+
+    @Override
+    public CompletionStage<DataChannel> verifyDiskCopies(
+            ReplicaId replicaId, boolean repair, Optional<ComparisonRequest> request) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
     }

@@ -65,7 +65,9 @@ public final class TextTable {
 
     private static List<String> formatLines(JsonNode value) {
         if (!value.isObject() || value.size() <= MAX_INLINE_FIELDS) {
-            return List.of(formatValue(value));
+            return value.isTextual() && !value.asText().isBlank()
+                    ? value.asText().lines().toList()
+                    : List.of(formatValue(value));
         }
         int width = maxKeyLength(value);
         return value.properties().stream()

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The options of {@code vm start} that choose an outdated disk copy. */
+/** The options of {@code vm start} that choose a copy of the VM's disks. */
 final class OutdatedCopyOptions {
     @Option(
             names = "--from-outdated-copy",
@@ -19,32 +19,42 @@ final class OutdatedCopyOptions {
     @Option(
             names = "--copy-on",
             paramLabel = "<server>",
-            description = "With --from-outdated-copy: use this server's copy")
+            description =
+                    "Use this server's copy as it is, even if it was edited or damaged, and give up the others. Shows what is known about each, and asks first. With --from-outdated-copy: use this server's outdated copy")
     private Optional<String> server = Optional.empty();
 
     @Option(
             names = {"-y", "--yes"},
-            description = "With --from-outdated-copy: do not ask for confirmation")
+            description = "With --from-outdated-copy or --copy-on: do not ask for confirmation")
     private boolean skipConfirmation;
 
-    /** Returns whether an outdated copy was requested, and throws if the options do not fit. */
+    /** Returns whether a copy is to be chosen, and throws if the options do not fit. */
     boolean validate(VmSelection selection, boolean bootsFromCd) {
-        if (!isRequested && (server.isPresent() || skipConfirmation)) {
+        boolean choosesCopy = isRequested || server.isPresent();
+        if (!choosesCopy && skipConfirmation) {
             throw new CliException(
-                    "--copy-on and --yes require --from-outdated-copy.",
+                    "--yes requires --from-outdated-copy or --copy-on.",
                     "See: belay vm start --help");
         }
-        if (isRequested && (bootsFromCd || !selection.isSingleVm())) {
+        if (choosesCopy && (bootsFromCd || !selection.isSingleVm())) {
             throw new CliException(
-                    "--from-outdated-copy takes one VM name, and neither --all nor --boot-from.",
+                    (isRequested ? "--from-outdated-copy" : "--copy-on")
+                            + " takes one VM name, and neither --all nor --boot-from.",
                     "See: belay vm start --help");
         }
-        return isRequested;
+        return choosesCopy;
     }
 
     /** Shows the copies, asks for confirmation, and returns the query of the start request. */
     String confirm(Session session, String vm) throws InterruptedException {
-        var survey = session.client().get(ApiPaths.vm(vm) + "/outdated-copies").body();
+        var survey =
+                session.client()
+                        .get(
+                                ApiPaths.vm(vm)
+                                        + "/outdated-copies"
+                                        + (isRequested ? "" : "?all=true"))
+                        .body();
+        var kind = isRequested ? "outdated copy" : "copy";
         if (survey.path("refusal").isTextual()) {
             throw new CliException(
                     survey.path("refusal").asText() + " Nothing was changed.",
@@ -58,16 +68,15 @@ final class OutdatedCopyOptions {
                 .noneMatch(copy ->
                         copy.path("server").asText().equals(chosen)
                                 && copy.path("usable").asBoolean())) {
-            throw mustChoose("There is no usable outdated copy on '%s'.".formatted(chosen));
+            throw mustChoose("There is no usable %s on '%s'.".formatted(kind, chosen));
         }
         session.report(
                 "The VM will no longer use its other copies, even if their servers return. Their files are kept (belay vm disks %s)."
                         .formatted(vm));
         if (!skipConfirmation) {
-            session.requireConfirmation(
-                    "Start %s from the outdated copy on %s?".formatted(vm, chosen));
+            session.requireConfirmation("Start %s from the %s on %s?".formatted(vm, kind, chosen));
         }
-        return "?fromOutdatedCopy=" + ApiPaths.encode(chosen);
+        return (isRequested ? "?fromOutdatedCopy=" : "?copyOn=") + ApiPaths.encode(chosen);
     }
 
     private static String newest(List<JsonNode> copies) {

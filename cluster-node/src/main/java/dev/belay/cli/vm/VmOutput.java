@@ -9,6 +9,11 @@ import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.ChangeList;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Locale;
+import java.util.Optional;
 
 /** Formats VMs as human-readable text. */
 final class VmOutput {
@@ -40,11 +45,61 @@ final class VmOutput {
         if (vm.has("pending")) {
             vm.put("pending", pendingChanges(vm));
         }
+        if (vm.path("diskCopies").isObject()) {
+            vm.put("diskCopies", describeCopies(vm.path("diskCopies")));
+            describeIncidents(originalVm.path("diskCopies"))
+                    .ifPresent(text -> vm.put("diskIncidents", text));
+        } else {
+            vm.remove("diskCopies");
+        }
         var placement = vm.path("placement");
         if (placement.isObject() && placement.valueStream().allMatch(JsonNode::isEmpty)) {
             vm.put("placement", "any server");
         }
         return vm;
+    }
+
+    private static String describeCopies(JsonNode copies) {
+        var parts = new ArrayList<String>();
+        parts.add(
+                copies.path("comparedAt").isTextual()
+                        ? "last compared " + toSeconds(copies.path("comparedAt"))
+                        : "not compared yet");
+        if (copies.path("comparing").asBoolean()) {
+            parts.add("a scheduled comparison is under way");
+        }
+        if (copies.path("differingBytes").asLong() > 0) {
+            parts.add(
+                    "they differ in at least %d bytes"
+                            .formatted(copies.path("differingBytes").asLong()));
+        }
+        for (var copy : copies.path("copies")) {
+            if (copy.path("reason").isTextual()) {
+                parts.add(
+                        "%s on %s: %s"
+                                .formatted(
+                                        copy.path("verdict").asText().toLowerCase(Locale.ROOT),
+                                        copy.path("server").asText(),
+                                        copy.path("reason").asText()));
+            }
+        }
+        return String.join("; ", parts);
+    }
+
+    private static Optional<String> describeIncidents(JsonNode copies) {
+        return copies.path("incidents")
+                .valueStream()
+                .map(incident ->
+                        "%s on %s: %s"
+                                .formatted(
+                                        toSeconds(incident.path("at")),
+                                        incident.path("server").asText(),
+                                        incident.path("description").asText()))
+                .reduce((earlier, later) -> earlier + "\n" + later);
+    }
+
+    private static Instant toSeconds(JsonNode time) {
+        return Instant.parse(time.asText()).truncatedTo(ChronoUnit.SECONDS);
     }
 
     static void printList(Session session, JsonNode vms) {

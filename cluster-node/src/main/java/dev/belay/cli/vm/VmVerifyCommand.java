@@ -1,11 +1,13 @@
 package dev.belay.cli.vm;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Session;
 import java.io.IOException;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -15,8 +17,8 @@ import picocli.CommandLine.Parameters;
         name = "verify",
         description = {
             "Compare both copies of a running VM's mirrored disks, and repair any differences.",
-            "The copy on the VM's own server wins. During a repair, the VM keeps running but is unprotected. Ctrl-C cancels the comparison.",
-            "Exit codes: 0 identical or repaired, 1 differences remain or the comparison failed."
+            "An unreadable sector is rewritten from the other copy. Where both are readable, the copy on the VM's own server wins unless --copy-on says otherwise, and what is overwritten is saved first. The VM keeps running, but may be unprotected during the repair. Ctrl-C cancels the comparison.",
+            "Exit codes: 0 identical or repaired, 1 differences remain, data is unreadable on both servers, or the comparison failed."
         })
 final class VmVerifyCommand extends VmSubcommand {
     @Parameters(paramLabel = "<name>", description = "VM name")
@@ -24,8 +26,15 @@ final class VmVerifyCommand extends VmSubcommand {
 
     @Option(
             names = "--no-repair",
-            description = "Only report differences. The next resync or live migration repairs them")
+            description =
+                    "Only report differences. They stay on record, and the VM is not moved on request until they are repaired")
     private boolean noRepair;
+
+    @Option(
+            names = "--copy-on",
+            paramLabel = "<server>",
+            description = "Repair from this server's copy")
+    private Optional<String> copyOn = Optional.empty();
 
     private boolean hasUnrepairedDifferences;
 
@@ -36,10 +45,18 @@ final class VmVerifyCommand extends VmSubcommand {
     }
 
     private void verify(Session session) throws IOException, InterruptedException {
+        if (noRepair && copyOn.isPresent()) {
+            throw new CliException(
+                    "--copy-on and --no-repair cannot be combined.", "See: belay vm verify --help");
+        }
         var finalProgress =
                 session.followProgress(
                                 "POST",
-                                ApiPaths.vm(name) + "/verify?repair=" + !noRepair,
+                                ApiPaths.vm(name)
+                                        + "/verify?repair="
+                                        + !noRepair
+                                        + copyOn.map(server -> "&copyOn=" + ApiPaths.encode(server))
+                                                .orElse(""),
                                 name,
                                 "WARNING: %s: ".formatted(name),
                                 "The verification failed: ")
@@ -50,9 +67,9 @@ final class VmVerifyCommand extends VmSubcommand {
         var result = ApiClient.MAPPER.readTree(finalProgress.toJson());
         var differingBytesByDisk = result.path("differingBytes");
         boolean repaired = result.path("repaired").asBoolean();
-        hasUnrepairedDifferences =
-                !repaired
-                        && differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
+        boolean differ = differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
+        long lostBytes = result.path("lostBytes").asLong();
+        hasUnrepairedDifferences = (differ && !repaired) || lostBytes > 0;
         if (session.isJsonOutput()) {
             session.println(finalProgress.toJson());
             return;
@@ -69,16 +86,35 @@ final class VmVerifyCommand extends VmSubcommand {
                                             ? "are identical"
                                             : "differ in at least %d bytes".formatted(bytes)));
         }
-        if (repaired) {
+        for (var server : result.path("unreadableBytes").properties()) {
             session.println(
-                    "Repaired from the copy on %s. Check both servers' drives and memory."
-                            .formatted(finalProgress.server()));
-        } else if (hasUnrepairedDifferences) {
-            session.println(
-                    noRepair
-                            ? "Nothing was changed. To repair from the copy on %s, run: belay vm verify %s"
-                                    .formatted(finalProgress.server(), name)
-                            : "The resync has not completed. See: belay vm show " + name);
+                    "%d bytes were unreadable on %s."
+                            .formatted(server.getValue().asLong(), server.getKey()));
         }
+        if (lostBytes > 0) {
+            session.println(
+                    "%d bytes are unreadable on both servers. Restore the affected data from a backup."
+                            .formatted(lostBytes));
+        }
+        if (differ) {
+            session.println(repaired ? describeRepair(result) : describeRemedy(result));
+        }
+    }
+
+    private String describeRepair(JsonNode result) {
+        boolean wasOnlyUnreadable = result.has("unreadableBytes") && !result.has("winner");
+        return wasOnlyUnreadable
+                ? "Rewritten from the other copy. Check the drive."
+                : "Repaired from the copy on %s. Check both servers' drives and memory. For what was overwritten, see: belay vm show %s"
+                        .formatted(
+                                result.path("winner").asText(result.path("server").asText()), name);
+    }
+
+    private String describeRemedy(JsonNode result) {
+        return noRepair
+                ? "Nothing was changed. To repair from the copy on %1$s, run: belay vm verify %2$s%nTo repair from the copy on %3$s, run: belay vm verify %2$s --copy-on %3$s"
+                        .formatted(
+                                result.path("server").asText(), name, result.path("peer").asText())
+                : "The resync has not completed. See: belay vm show " + name;
     }
 }

@@ -91,7 +91,14 @@ final class VmActivities {
             case "StartFromCd" ->
                     describeStart(commit, "Start %s from its CD drive".formatted(name));
             case "StartFromOutdatedCopy" ->
-                    describeStart(commit, "Start %s from an outdated copy".formatted(name));
+                    describeStart(
+                            commit,
+                            commit.find(VmEvent.OutdatedCopyChosen.class)
+                                    .filter(VmEvent.OutdatedCopyChosen::acceptsAsIs)
+                                    .map(chosen ->
+                                            "Start %s from its copy on %s"
+                                                    .formatted(name, chosen.server()))
+                                    .orElse("Start %s from an outdated copy".formatted(name)));
             case "Stop" -> {
                 boolean isKill =
                         commit.find(VmEvent.StopBegan.class)
@@ -198,6 +205,14 @@ final class VmActivities {
                 .map(VmEvent.FailoverEnded::report)
                 .filter(report -> !report.isPlanned() || !unfinished.containsKey(name))
                 .ifPresent(report -> entries.put(describe(commit, before, report)));
+        commit.find(VmEvent.CopyIncidentRecorded.class)
+                .ifPresent(incident ->
+                        entries.put(
+                                activity(
+                                                commit,
+                                                "Check the disks of %s on %s"
+                                                        .formatted(name, incident.server()))
+                                        .withResult(TaskState.FAILED, incident.description())));
         commit.find(VmEvent.ProblemBegan.class)
                 .filter(_ -> before.vm().problem().isEmpty())
                 .ifPresent(problem ->

@@ -8,9 +8,11 @@ import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.CopyConcerns;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.ObservedNode.Status;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.server.NodeView;
 import dev.belay.http.Caller;
 import dev.belay.model.WireNames;
@@ -38,9 +40,10 @@ public final class ClusterObserver {
     static ObservedCluster observe(ClusterReader reader, Caller caller) {
         var view = filterFor(reader.view(), caller);
         var nodes = reader.nodes();
+        var vms = reader.vms().stream().filter(vm -> caller.canAccess(vm.name())).toList();
         return new ObservedCluster(
                 view,
-                reader.vms().stream().filter(vm -> caller.canAccess(vm.name())).toList(),
+                vms,
                 nodes.stream()
                         .sorted(Comparator.comparing(node -> node.name().value()))
                         .map(node ->
@@ -58,7 +61,23 @@ public final class ClusterObserver {
                         .filter(plan ->
                                 caller.canAccess(plan.vm()) && plan.needsAttention(Instant.now()))
                         .toList(),
-                caller.permissions().isForAllVms() ? collectConcerns(reader, nodes) : List.of());
+                withCopyConcerns(
+                        caller.permissions().isForAllVms()
+                                ? collectConcerns(reader, nodes)
+                                : List.of(),
+                        vms));
+    }
+
+    /** The cluster log's record of differing copies replaces a node's. */
+    private static List<Concern> withCopyConcerns(
+            List<Concern> reported, List<VmState.Present> vms) {
+        var now = Instant.now();
+        var concernsById = new TreeMap<String, Concern>();
+        Stream.concat(
+                        reported.stream(),
+                        vms.stream().flatMap(vm -> CopyConcerns.of(vm, now).stream()))
+                .forEach(concern -> concernsById.put(concern.id(), concern));
+        return List.copyOf(concernsById.values());
     }
 
     /** Returns the concerns (problems and notices) that the nodes have reported. */

@@ -6,11 +6,13 @@ import static java.util.stream.Collectors.groupingBy;
 import dev.belay.cluster.lease.DurationHistogram;
 import dev.belay.cluster.lease.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.ApiContext;
@@ -319,6 +321,52 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                                 entry.getValue() == VmCondition.PROTECTED ? 1 : 0,
                                                 "vm",
                                                 entry.getKey().value()))),
+                gauge(
+                        "belay_vm_copies_compared_timestamp_seconds",
+                        "When both copies of a VM's disks were last compared to their end.",
+                        cluster.vms().stream()
+                                .flatMap(entry ->
+                                        entry.vm().copyHealth().comparedAt().stream()
+                                                .map(at ->
+                                                        dataPoint(
+                                                                (double) at.getEpochSecond(),
+                                                                "vm",
+                                                                vmName(entry))))),
+                gauge(
+                        "belay_vm_copies_differing_bytes",
+                        "A lower bound for the unrepaired differences between the copies of a VM's disks.",
+                        cluster.vms().stream()
+                                .filter(entry -> entry.spec().isMirrored())
+                                .map(entry ->
+                                        dataPoint(
+                                                (double)
+                                                        entry.vm()
+                                                                .copyHealth()
+                                                                .dispute()
+                                                                .map(CopyHealth.Dispute::bytes)
+                                                                .orElse(0L),
+                                                "vm",
+                                                vmName(entry)))),
+                gauge(
+                        "belay_vm_copies_unsound",
+                        "The number of a VM's up-to-date disk copies that are suspect or damaged.",
+                        cluster.vms().stream()
+                                .filter(entry -> entry.spec().isMirrored())
+                                .map(entry ->
+                                        dataPoint(
+                                                (double)
+                                                        entry.vm().upToDateServers().stream()
+                                                                .filter(server ->
+                                                                        entry.vm()
+                                                                                        .copyHealth()
+                                                                                        .checkOn(
+                                                                                                server)
+                                                                                        .verdict()
+                                                                                != CopyVerdict
+                                                                                        .SOUND)
+                                                                .count(),
+                                                "vm",
+                                                vmName(entry)))),
                 gauge(
                         "belay_vm_info",
                         "Placement and protection level of a VM.",

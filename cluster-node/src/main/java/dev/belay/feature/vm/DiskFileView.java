@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.Vm;
@@ -66,6 +68,9 @@ public record DiskFileView(
     }
 
     private static DiskFileView of(ServerName server, DiskFile file, VmState state) {
+        if (file.note().isPresent()) {
+            return view(server, file, Optional.of(false), true, file.note().get());
+        }
         if (state instanceof Present present && isOwnedBy(present, file)) {
             var vm = present.vm();
             boolean isAttached =
@@ -81,7 +86,8 @@ public record DiskFileView(
                                     vm.upToDateServers().isEmpty()
                                             || vm.upToDateServers().contains(server)),
                             false,
-                            "In use by VM '%s'".formatted(file.vm()))
+                            "In use by VM '%s'".formatted(file.vm())
+                                    + describeVerdict(vm.copyHealth().checkOn(server)))
                     : orphanView(
                             server,
                             file,
@@ -107,6 +113,14 @@ public record DiskFileView(
                 state instanceof Present
                         ? "Left by a revert (see vm revert --undo), restore, start from an outdated copy or deleted VM '%s'"
                         : "Orphaned by deleted VM '%s'");
+    }
+
+    private static String describeVerdict(CopyCheck check) {
+        return check.verdict() == CopyVerdict.SOUND
+                ? ""
+                : ", but %s: %s"
+                        .formatted(
+                                check.verdict().isLost() ? "damaged" : "suspect", check.reason());
     }
 
     /**

@@ -4,25 +4,21 @@ import static java.util.stream.Collectors.joining;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
-import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.OutdatedCopiesView.Copy;
-import dev.belay.http.HandlerGroup;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.ServerName;
 import dev.belay.replica.DiskCopyStatus;
-import dev.belay.server.ServerQueryHandler;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,13 +35,9 @@ record OutdatedCopySurvey(
         OutdatedCopies history,
         Map<ServerName, DiskCopyStatus> statuses) {
     static OutdatedCopySurvey take(Present state, ClusterReader reader, ServerQueries servers) {
-        var diskHistory = state.vm().diskHistory().forServer(ExpectedCopy.UNKNOWN);
-        var statuses = new HashMap<ServerName, DiskCopyStatus>();
-        HandlerGroup.await(
-                        servers.<ServerQueryHandler.DiskCopyInspected>askAll(replyTo ->
-                                new ServerQueryHandler.InspectDiskCopy(
-                                        state.name(), diskHistory, replyTo)))
-                .forEach((server, reply) -> statuses.put(server, reply.status()));
+        var statuses =
+                new VmQueries(reader, servers)
+                        .inspectCopies(state.vm(), servers.reachableServers());
         return new OutdatedCopySurvey(
                 state, reader.view(), reader.outdatedCopies(state.name()), statuses);
     }
@@ -92,7 +84,7 @@ record OutdatedCopySurvey(
                 state.spec());
     }
 
-    private ProblemException conflict(String reason) {
+    ProblemException conflict(String reason) {
         return ProblemException.conflict(
                 reason + VmResource.NOTHING_CHANGED,
                 "List the copies: GET /api/v1/vms/%s/outdated-copies.".formatted(state.name()));
@@ -104,7 +96,7 @@ record OutdatedCopySurvey(
                         || statusOn(server).firstEpoch().isPresent());
     }
 
-    private DiskCopyStatus statusOn(ServerName server) {
+    DiskCopyStatus statusOn(ServerName server) {
         return statuses.getOrDefault(
                 server, DiskCopyStatus.unusable(Optional.empty(), "the server is not responding"));
     }
@@ -112,9 +104,10 @@ record OutdatedCopySurvey(
     /** Refuses to give up data that may still be within reach. */
     private Optional<String> upToDateCopyRefusal() {
         for (var server : state.vm().upToDateServers()) {
-            if (statusOn(server)
-                    .diskNames()
-                    .containsAll(OutdatedCopies.disksWithData(state.vm()))) {
+            if (statusOn(server).problem().isEmpty()
+                    && statusOn(server)
+                            .diskNames()
+                            .containsAll(OutdatedCopies.disksWithData(state.vm()))) {
                 return Optional.of(
                         "Server %s has up-to-date disks, so start the VM normally. If they are damaged, move their directory away first (see belay vm disks %s)"
                                 .formatted(server, state.name()));
@@ -147,6 +140,9 @@ record OutdatedCopySurvey(
                         .problem()
                         .or(() -> missingDiskProblem(server, recorded))
                         .or(() ->
+                                Optional.of("its records are missing")
+                                        .filter(_ -> statusOn(server).firstEpoch().isEmpty()))
+                        .or(() ->
                                 OutdatedCopyEligibility.serverRefusal(state.vm(), server, cluster));
         return new Copy(
                 server,
@@ -160,8 +156,7 @@ record OutdatedCopySurvey(
     }
 
     /** A disk that was detached at the last sync may have a file, but of unknown contents. */
-    private Optional<String> missingDiskProblem(
-            ServerName server, Optional<OutdatedCopies.Copy> recorded) {
+    Optional<String> missingDiskProblem(ServerName server, Optional<OutdatedCopies.Copy> recorded) {
         var present = new ArrayList<>(statusOn(server).diskNames());
         recorded.ifPresent(copy -> present.retainAll(copy.diskNames()));
         var missing = new ArrayList<>(OutdatedCopies.disksWithData(state.vm()));
@@ -188,7 +183,7 @@ record OutdatedCopySurvey(
                 .collect(joining());
     }
 
-    private String describeLoss(ServerName server, Optional<Instant> since) {
+    String describeLoss(ServerName server, Optional<Instant> since) {
         boolean hasSharedDisk = state.spec().hasWritableSharedDisk();
         return "The copy on %s fell behind at %s. Anything that the VM wrote after that may be lost.%s"
                 .formatted(

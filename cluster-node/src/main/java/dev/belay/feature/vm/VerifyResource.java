@@ -13,14 +13,14 @@ import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ReplicaId;
 import dev.belay.os.FutureFailures;
-import dev.belay.server.ServerQueryHandler;
+import dev.belay.replica.ComparisonRequest;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
@@ -36,10 +36,19 @@ record VerifyResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse verify(String name, HttpRequest request) {
-        boolean repair = QueryParameters.parseAndValidate(request, "repair").flag("repair", true);
+        var query = QueryParameters.parseAndValidate(request, "repair", "copyOn");
+        boolean repair = query.flag("repair", true);
+        var copyOn = query.text("copyOn");
+        if (copyOn.isPresent() && !repair) {
+            throw ProblemException.invalidParameter(
+                    "'copyOn' chooses the source of a repair, so it cannot be combined with repair=false."
+                            + VmResource.NOTHING_CHANGED,
+                    "Specify only one of them.");
+        }
+        copyOn.ifPresent(_ -> VmResource.requireCopyChecks(api.reader()));
         var vmName = VmResource.parseName(name);
         var state = VmResource.requireVm(api, vmName);
-        var startReply = startVerification(state, repair);
+        var startReply = startVerification(state, repair, copyOn);
         var progress =
                 ReplyAwaiter.getOrThrow(
                         startReply,
@@ -50,47 +59,37 @@ record VerifyResource(ApiContext api) implements Resource {
     }
 
     private Reply<Source<ProgressLine, ?>> startVerification(
-            VmState.Present state, boolean repair) {
+            VmState.Present state, boolean repair, Optional<String> copyOn) {
         var refusal =
                 DiskJobConflicts.jobRejectionReason(state, api.reader().view())
                         .or(() -> diskCopyRefusal(state));
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());
         }
-        var primary = ReplicaIds.current(state).orElseThrow();
-        var secondaryReply = startOnServer(ReplicaIds.secondary(state).orElseThrow(), repair);
-        if (!(secondaryReply instanceof Reply.Done<Source<ProgressLine, ?>>(var secondaryStream))) {
-            return secondaryReply;
+        var pair = ReplicaIds.syncedPair(state).orElseThrow();
+        var winner =
+                Stream.of(pair.primary().server(), pair.peer().server())
+                        .filter(server -> copyOn.map(server.value()::equals).orElse(true))
+                        .findFirst();
+        if (winner.isEmpty()) {
+            return Reply.conflict(
+                    "VM '%s' has no copy in use on '%s'. Choose %s or %s"
+                            .formatted(
+                                    state.name(),
+                                    QueryParameters.toDisplayText(copyOn.orElseThrow()),
+                                    pair.primary().server(),
+                                    pair.peer().server()));
         }
-        var jobRecorder = new DiskJobRecorder(api.entities());
-        return mergeStreams(
-                secondaryStream,
-                jobRecorder.recordIfStarted(
-                        startOnServer(primary, repair), DiskJob.Kind.VERIFICATION, primary));
-    }
-
-    /**
-     * Merges the secondary's stream into the primary's progress stream. The secondary's stream
-     * carries no data, but must be consumed so that it closes.
-     */
-    private static Reply<Source<ProgressLine, ?>> mergeStreams(
-            Source<ProgressLine, ?> secondaryStream, Reply<Source<ProgressLine, ?>> primaryReply) {
-        return primaryReply.map(progress -> progress.merge(secondaryStream));
-    }
-
-    private Reply<Source<ProgressLine, ?>> startOnServer(ReplicaId replicaId, boolean repair) {
-        var pendingReply =
-                api.servers()
-                        .openStream(
-                                replicaId.server(),
-                                replyTo ->
-                                        new ServerQueryHandler.VerifyDisks(
-                                                replicaId, repair, replyTo));
-        var reply =
-                awaitServerReply(
-                        replicaId,
-                        HandlerGroup.withTimeout(pendingReply, api.limits().requestTimeout()));
-        return reply.map(ProgressChannel::decode);
+        return new DiskJobRecorder(api.entities())
+                .recordIfStarted(
+                        new CopyComparer(
+                                        api.reader(),
+                                        api.entities(),
+                                        api.servers(),
+                                        api.limits().requestTimeout())
+                                .start(pair, ComparisonRequest.whole(winner.filter(_ -> repair))),
+                        DiskJob.Kind.VERIFICATION,
+                        pair.primary());
     }
 
     /**
@@ -113,22 +112,14 @@ record VerifyResource(ApiContext api) implements Resource {
         }
     }
 
-    /**
-     * Returns why the VM lacks two copies to compare. If the VM has a "disk lender", it runs on the
-     * disks of its mirror server, and its local copy is outdated.
-     */
+    /** Returns why the VM lacks two copies to compare. */
     private static Optional<String> diskCopyRefusal(VmState.Present state) {
         var vm = state.vm();
         if (!vm.spec().isMirrored()) {
             return Optional.of(
                     "VM '%s' has no mirrored disks to verify".formatted(vm.spec().name()));
         }
-        boolean hasTwoSyncedCopies =
-                state instanceof VmState.Lockstep
-                        || (state instanceof VmState.Running
-                                && vm.mirror().isPresent()
-                                && vm.diskLender().isEmpty());
-        return hasTwoSyncedCopies
+        return ReplicaIds.syncedPair(state).isPresent()
                 ? Optional.empty()
                 : Optional.of(
                         "VM '%s' must be running, with both disk copies in sync, to be verified"

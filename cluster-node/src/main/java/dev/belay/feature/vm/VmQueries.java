@@ -8,6 +8,7 @@ import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
@@ -18,6 +19,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
@@ -33,6 +35,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 
 /**
@@ -228,5 +231,28 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
         return HandlerGroup.await(
                 serverQueries.askAll(
                         replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
+    }
+
+    /** Has each server judge its copy of the VM's disks. Those that do not reply are omitted. */
+    public Map<ServerName, DiskCopyStatus> inspectCopies(Vm vm, Collection<ServerName> candidates) {
+        var statuses = new ConcurrentHashMap<ServerName, DiskCopyStatus>();
+        var replies =
+                candidates.stream()
+                        .map(server ->
+                                serverQueries
+                                        .<ServerQueryHandler.DiskCopyInspected>askEach(
+                                                List.of(server),
+                                                replyTo ->
+                                                        new ServerQueryHandler.InspectDiskCopy(
+                                                                vm.spec().name(),
+                                                                vm.diskHistoryFor(server),
+                                                                replyTo),
+                                                ServerQueries.DEFAULT_TIMEOUT)
+                                        .thenAccept(reply ->
+                                                reply.forEach((name, inspected) ->
+                                                        statuses.put(name, inspected.status()))))
+                        .toList();
+        replies.forEach(HandlerGroup::await);
+        return Map.copyOf(statuses);
     }
 }

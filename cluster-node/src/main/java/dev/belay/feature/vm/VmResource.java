@@ -3,6 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
@@ -42,6 +43,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -349,8 +351,21 @@ public final class VmResource {
     }
 
     private HttpResponse listOutdatedCopies(String name, HttpRequest request) {
-        QueryParameters.parseAndValidate(request);
-        return Responses.json(200, surveyCopies(name).toView());
+        boolean listsAll = QueryParameters.parseAndValidate(request, "all").flag("all", false);
+        if (listsAll) {
+            requireCopyChecks(reader);
+        }
+        var survey = surveyCopies(name);
+        return Responses.json(200, listsAll ? new CopyChoice(survey).toView() : survey.toView());
+    }
+
+    static void requireCopyChecks(ClusterReader reader) {
+        if (!reader.supports(ClusterFeature.COPY_CHECKS)) {
+            throw ProblemException.conflict(
+                    "A copy can be chosen in this way only once the cluster's update has finished."
+                            + NOTHING_CHANGED,
+                    "Update all nodes, and then run: belay update --finish");
+        }
     }
 
     private OutdatedCopySurvey surveyCopies(String name) {
@@ -361,15 +376,27 @@ public final class VmResource {
     private HttpResponse start(String name, HttpRequest request) {
         var query =
                 QueryParameters.parseAndValidate(
-                        request, "bootFrom", "fromOutdatedCopy", Admission.OVERRIDE_PARAMETER);
+                        request,
+                        "bootFrom",
+                        "fromOutdatedCopy",
+                        "copyOn",
+                        Admission.OVERRIDE_PARAMETER);
         var driveName = query.text("bootFrom").map(QueryParameters::toDisplayText);
         var copyServer = query.text("fromOutdatedCopy");
-        if (driveName.isPresent() && copyServer.isPresent()) {
+        var chosenServer = query.text("copyOn");
+        if (Stream.of(driveName, copyServer, chosenServer).filter(Optional::isPresent).count()
+                > 1) {
             throw ProblemException.invalidParameter(
-                    "'bootFrom' and 'fromOutdatedCopy' cannot be combined." + NOTHING_CHANGED,
+                    "'bootFrom', 'fromOutdatedCopy' and 'copyOn' cannot be combined."
+                            + NOTHING_CHANGED,
                     "Specify only one of them.");
         }
         rejectIfDiskIsInUse(parseName(name));
+        if (chosenServer.isPresent()) {
+            requireCopyChecks(reader);
+            return submitAndRespond(
+                    name, new CopyChoice(surveyCopies(name)).requestFor(chosenServer.get()));
+        }
         if (copyServer.isPresent()) {
             return submitAndRespond(name, surveyCopies(name).requestFor(copyServer.get()));
         }

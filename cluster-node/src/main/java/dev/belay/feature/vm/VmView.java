@@ -8,6 +8,7 @@ import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.CopyConcerns;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.lifecycle.PendingChanges;
@@ -60,6 +61,7 @@ import java.util.Optional;
  *     (the actor that owns the state), false if it may be stale, and empty if this was not checked
  * @param failovers the total number of failovers, excluding planned migrations
  * @param failures the number of consecutive failures
+ * @param diskCopies empty if the VM has no mirrored disks
  * @param spec includes any pending change, so that sending it back changes nothing
  * @param pending how {@code spec} differs from the running hardware
  * @param warnings any warnings about the client's request
@@ -85,6 +87,7 @@ public record VmView(
         int failovers,
         int failures,
         boolean deleting,
+        Optional<DiskCopiesView> diskCopies,
         @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class)
                 Optional<VmSpec> spec,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<FieldChange> pending,
@@ -129,37 +132,46 @@ public record VmView(
         var vm = state.vm();
         var spec = vm.spec();
         return new VmView(
-                spec.name(),
-                Optional.of(vm.desired()),
-                VmExplanation.stateName(state),
-                VmExplanation.protection(state, cluster),
-                primary(state),
-                ReplicaIds.secondary(state).map(ReplicaId::server),
-                vm.migrationTarget(),
-                progress(state, cluster),
-                DiskJobConflicts.describeBlockingJobs(state, cluster).map(TransferProgress::queued),
-                Optional.ofNullable(cluster.estimates().queuePositions().get(spec.name()))
-                        .filter(_ -> state instanceof Starting),
-                lockstepStatistics,
-                vm.epoch().value(),
-                VmExplanation.of(state, cluster)
-                        + PendingChanges.obstacle(vm)
-                                .map(" Its pending changes cannot be applied. %s."::formatted)
-                                .orElse(""),
-                vm.problem().map(Vm.Problem::description),
-                isUpToDate,
-                spec.firstAddress(),
-                vm.failoverCount(),
-                vm.consecutiveFailures(),
-                vm.deleting(),
-                Optional.of(vm.requestedSpec()),
-                FieldChange.between(spec, vm.requestedSpec()),
-                List.of());
+                        spec.name(),
+                        Optional.of(vm.desired()),
+                        VmExplanation.stateName(state),
+                        VmExplanation.protection(state, cluster),
+                        primary(state),
+                        ReplicaIds.secondary(state).map(ReplicaId::server),
+                        vm.migrationTarget(),
+                        progress(state, cluster),
+                        DiskJobConflicts.describeBlockingJobs(state, cluster)
+                                .map(TransferProgress::queued),
+                        Optional.ofNullable(cluster.estimates().queuePositions().get(spec.name()))
+                                .filter(_ -> state instanceof Starting),
+                        lockstepStatistics,
+                        vm.epoch().value(),
+                        VmExplanation.of(state, cluster)
+                                + PendingChanges.obstacle(vm)
+                                        .map(
+                                                " Its pending changes cannot be applied. %s."
+                                                        ::formatted)
+                                        .orElse(""),
+                        vm.problem().map(Vm.Problem::description),
+                        isUpToDate,
+                        spec.firstAddress(),
+                        vm.failoverCount(),
+                        vm.consecutiveFailures(),
+                        vm.deleting(),
+                        DiskCopiesView.of(vm),
+                        Optional.of(vm.requestedSpec()),
+                        FieldChange.between(spec, vm.requestedSpec()),
+                        List.of())
+                .withProblemFrom(CopyConcerns.differences(state).stream().toList());
     }
 
     /** Adds a problem if the node's report says that the VM's disk copies differ. */
     VmView withProblemsFrom(NodeReport report) {
-        return report.concerns().stream()
+        return withProblemFrom(report.concerns());
+    }
+
+    private VmView withProblemFrom(List<Concern> concerns) {
+        return concerns.stream()
                 .filter(concern -> concern.id().equals(Concern.diskMismatchId(name)))
                 .findFirst()
                 .map(concern ->
@@ -209,6 +221,7 @@ public record VmView(
                 0,
                 0,
                 false,
+                Optional.empty(),
                 Optional.empty(),
                 List.of(),
                 List.of());

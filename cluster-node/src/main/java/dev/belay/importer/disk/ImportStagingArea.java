@@ -8,6 +8,7 @@ import dev.belay.job.ProgressStream;
 import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
 import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Taps;
@@ -159,7 +160,8 @@ public final class ImportStagingArea {
                     unneededSinceNanos.remove(directory);
                 } else if (nowNanos - unneededSinceNanos.computeIfAbsent(directory, _ -> nowNanos)
                         > CLEANUP_GRACE_PERIOD.toNanos()) {
-                    Directories.delete(directory);
+                    new DiskCopyFiles(settings)
+                            .keepSealsWhileUnlinking(() -> Directories.delete(directory));
                     unneededSinceNanos.remove(directory);
                     log.info("Removed {}, which no VM needs", directory);
                 }

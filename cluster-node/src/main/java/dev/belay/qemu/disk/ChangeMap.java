@@ -200,6 +200,63 @@ public final class ChangeMap {
         var _ = access(map -> advance(map, COOLING_STEP));
     }
 
+    /** Returns the file that the map was made for, or empty if the map cannot be read. */
+    synchronized Optional<DiskIdentity> describedDisk() {
+        try (var file = new FileBlockDevice(file())) {
+            return Optional.of(new ChangeMapFormat(file).readHeader().disk());
+        } catch (IOException _) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns the chunks that were written since the map began. A missing map shows none. */
+    public BitSet markedChunks() {
+        var chunks = new BitSet();
+        try {
+            return access(map -> {
+                map.readMarks(
+                        map.readHeader(), (chunk, generation) -> chunks.set(chunk, generation > 0));
+                return chunks;
+            });
+        } catch (IOException _) {
+            return new BitSet();
+        }
+    }
+
+    /** Returns false only if this byte's chunk was not written since the disk was opened. */
+    public boolean mayHaveChangedSinceOpened(long offset) {
+        try {
+            return access(map -> {
+                var timelines = map.readHeader().timelines();
+                int lastClosed = timelines.size() > 1 ? timelines.get(1).generation() : 0;
+                return map.changesSince(
+                                new ChangePoint(timelines.getFirst().timeline(), lastClosed + 1))
+                        .contains(offset);
+            });
+        } catch (IOException _) {
+            return true;
+        }
+    }
+
+    /** Makes the next resync or backup read these chunks. The disk may be in use. */
+    public synchronized void markChanged(ChunkSet chunks) throws IOException {
+        try {
+            var _ =
+                    access(map -> {
+                        int generation = map.readHeader().current().generation();
+                        // Recovery relies on earlier generations being durable first.
+                        map.file().flush();
+                        for (int chunk : chunks.toBitSet().stream().toArray()) {
+                            map.writeMark(chunk, generation);
+                        }
+                        map.file().flush();
+                        return generation;
+                    });
+        } catch (IOException _) {
+            delete();
+        }
+    }
+
     /** Raises the generation, unless the disk is idle and no region is warm anymore. */
     public synchronized void age() throws IOException {
         var _ =
@@ -270,7 +327,7 @@ public final class ChangeMap {
     }
 
     /** Runs a step that changes the disk file's change time, but not its contents. */
-    void keepSealDuring(Await.Step step) throws IOException {
+    synchronized void keepSealDuring(Await.Step step) throws IOException {
         var hasAllMarks = ChangeMapSeal.readIfIntact(this);
         step.run();
         if (hasAllMarks.isPresent()) {

@@ -183,6 +183,12 @@ public record ChangeMapFormat(BlockDevice file) {
         file.write(markOffset(first), marks.array());
     }
 
+    void writeMark(int chunk, int generation) throws IOException {
+        var mark = allocate(MARK_BYTES);
+        putChecked(mark, generation, chunk);
+        file.write(markOffset(chunk), mark.array());
+    }
+
     private static long markOffset(int chunk) {
         return MARKS_OFFSET + (long) chunk * MARK_BYTES;
     }

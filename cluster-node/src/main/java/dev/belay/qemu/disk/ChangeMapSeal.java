@@ -46,6 +46,14 @@ final class ChangeMapSeal {
         return seal.get() == 1;
     }
 
+    /** Returns whether the disk's file has changed since it was closed. */
+    static boolean wasDiskEdited(ChangeMap map) throws IOException {
+        return map.exists()
+                && exists(map)
+                && changedAt(map.diskFile())
+                        > ByteBuffer.wrap(Files.readAllBytes(file(map))).getLong();
+    }
+
     /** Returns the result of {@link #verify}, or empty if the seal is missing or broken. */
     static Optional<Boolean> readIfIntact(ChangeMap map) {
         try {

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.decision.DiskRange;
 import dev.belay.qemu.disk.DiskChecksums.Range;
 import java.util.BitSet;
 import java.util.List;
@@ -66,6 +67,23 @@ public final class ChunkSet {
         var chunks = new BitSet();
         chunks.set(0, (int) Math.ceilDiv(diskSize, DiskChecksums.chunkSize(diskSize)));
         return new ChunkSet(diskSize, chunks);
+    }
+
+    /** Returns the chunks that overlap any of the ranges. */
+    public static ChunkSet covering(long diskSize, List<DiskRange> ranges) {
+        long chunkSize = DiskChecksums.chunkSize(diskSize);
+        var chunks = new BitSet();
+        for (var range : ranges) {
+            long end = Math.min(diskSize, range.end().offset());
+            if (range.offset() < end) {
+                chunks.set((int) (range.offset() / chunkSize), (int) Math.ceilDiv(end, chunkSize));
+            }
+        }
+        return new ChunkSet(diskSize, chunks);
+    }
+
+    public boolean contains(long offset) {
+        return chunks.get((int) (offset / chunkSize));
     }
 
     public ChunkSet union(BitSet otherChunks) {

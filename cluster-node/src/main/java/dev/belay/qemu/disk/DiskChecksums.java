@@ -78,6 +78,7 @@ public final class DiskChecksums implements AutoCloseable {
 
     private final long diskSize;
     private final BitSet selectedChunks;
+    private final BitSet unreadableChunks = new BitSet();
     private final Arena arena = Arena.ofConfined();
     private final ByteBuffer hashes;
 
@@ -193,6 +194,7 @@ public final class DiskChecksums implements AutoCloseable {
                         throw new IOException(
                                 "cannot read %s: %s".formatted(path, e.getMessage()), e);
                     }
+                    unreadableChunks.set(index);
                 }
                 hashedBytes += chunkSize;
                 listener.onProgress(hashedBytes, totalBytes);
@@ -278,6 +280,10 @@ public final class DiskChecksums implements AutoCloseable {
         return hashes.asReadOnlyBuffer();
     }
 
+    public ChunkSet unreadableChunks() {
+        return new ChunkSet(diskSize, unreadableChunks);
+    }
+
     public long diskSize() {
         return diskSize;
     }
@@ -310,6 +316,8 @@ public final class DiskChecksums implements AutoCloseable {
             }
         }
         differing.and(selectedChunks);
+        // The peer may have failed on the same chunk.
+        differing.or(unreadableChunks);
         return new ChunkSet(diskSize, differing);
     }
 

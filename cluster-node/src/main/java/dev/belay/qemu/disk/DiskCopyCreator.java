@@ -165,6 +165,8 @@ final class DiskCopyCreator {
         for (var disk : disks) {
             var diskFile = paths.diskFile(vm, disk);
             if (Files.size(diskFile) < disk.sizeMiB() * QemuImg.MIB) {
+                // A failed start must not leave this change to look like another program's.
+                ChangeMapSeal.delete(ChangeMap.of(diskFile));
                 enlargeFile(diskFile, disk);
                 log.info("{} was resized to {} MiB", diskFile, disk.sizeMiB());
             }

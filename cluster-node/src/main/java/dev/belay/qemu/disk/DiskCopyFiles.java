@@ -9,6 +9,7 @@ import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.qemu.host.QemuSettings;
@@ -53,6 +54,8 @@ public final class DiskCopyFiles {
     private final DiskCopyCreator creator;
     private final UefiFiles uefi;
     private final FormerVmDisks formerVmDisks;
+    private final CopyStamps stamps;
+    private final CopyListener listener;
 
     /**
      * Guards only the marker updates that can come from several threads at once. Each VM has its
@@ -61,10 +64,12 @@ public final class DiskCopyFiles {
     private final Map<VmName, Object> locks = new ConcurrentHashMap<>();
 
     public DiskCopyFiles(QemuSettings settings) {
-        this(settings, CopyMonitor.NONE);
+        this(settings, CopyMonitor.NONE, CopyListener.NONE);
     }
 
-    DiskCopyFiles(QemuSettings settings, CopyMonitor monitor) {
+    DiskCopyFiles(QemuSettings settings, CopyMonitor monitor, CopyListener listener) {
+        this.listener = listener;
+        this.stamps = new CopyStamps(settings);
         this.paths = new DiskCopyPaths(settings);
         this.markers = new DiskCopyMarkers(paths);
         this.qemuImg = new QemuImg(settings, monitor);
@@ -89,6 +94,10 @@ public final class DiskCopyFiles {
 
     private static List<DiskSpec> mirroredDisks(VmSpec spec) {
         return spec.disks().stream().filter(disk -> disk.kind() == DiskKind.MIRRORED).toList();
+    }
+
+    static List<String> mirroredDiskNames(VmSpec spec) {
+        return mirroredDisks(spec).stream().map(DiskSpec::name).toList();
     }
 
     /**
@@ -127,23 +136,34 @@ public final class DiskCopyFiles {
             return;
         }
         var vm = spec.name();
+        OpenCopy.supersede(paths.directory(vm));
         formerVmDisks.claimDirectory(vm, epoch, history);
-        requireNotRolledBack(vm);
         undoUnstartedSync(vm);
         var marker = markers.readMarker(vm);
         boolean neverCreated =
                 disks.stream().noneMatch(disk -> Files.exists(paths.diskFile(vm, disk)))
                         && (history.newDiskNames().isEmpty() || paths.diskNames(vm).isEmpty());
-        if (!history.hasVmRun() && (neverCreated || DiskCopyMarkers.isUnused(marker))) {
+        boolean isFirstStart =
+                !history.hasVmRun() && (neverCreated || DiskCopyMarkers.isUnused(marker));
+        var names = mirroredDiskNames(spec);
+        var admission =
+                CopyAdmission.judge(
+                        paths,
+                        stamps,
+                        vm,
+                        names.stream()
+                                .filter(name ->
+                                        !isFirstStart && !history.newDiskNames().contains(name))
+                                .toList(),
+                        history);
+        admission.admitForStart(listener);
+        if (isFirstStart) {
             creator.createForFirstStart(vm, epoch, disks);
+            markers.clearRolledBack(vm);
             preallocate(vm, disks);
             enrollCertificates(spec, history);
+            listener.onOpened(admission.open(names));
             return;
-        }
-        for (var disk : disks) {
-            if (!history.newDiskNames().contains(disk.name())) {
-                requireExists(vm, disk);
-            }
         }
         if (marker.isPresent()) {
             if (marker.get().kind() == Marker.Kind.SYNC_INCOMPLETE) {
@@ -165,6 +185,7 @@ public final class DiskCopyFiles {
         creator.enlarge(vm, disks);
         preallocate(vm, disks);
         enrollCertificates(spec, history);
+        listener.onOpened(admission.open(names));
     }
 
     /** Undoes {@link #prepareForSync} if the primary never began to write. */
@@ -237,19 +258,6 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Throws if the copy is missing. Recreating it from its image would silently revert the disk.
-     */
-    private void requireExists(VmName vm, DiskSpec disk) {
-        var copyFile = paths.diskFile(vm, disk);
-        if (!Files.exists(copyFile)) {
-            throw new HypervisorException(
-                    "Disk '%s' of %s is missing from %s, so the VM cannot start on this server. Check that the file system is mounted, or restore the file; the VM then starts automatically. If the file is lost, another server may have an older copy: belay vm start %2$s --from-outdated-copy. If there is no usable copy, delete and recreate the VM."
-                            .formatted(disk.name(), vm, copyFile),
-                    true);
-        }
-    }
-
-    /**
      * Merges any overlays and returns the disk files of a stopped VM. The caller must ensure that
      * none of the VM's processes is running on this server.
      */
@@ -263,8 +271,8 @@ public final class DiskCopyFiles {
                 mirroredDisks(spec).stream()
                         .collect(toMap(disk -> disk, disk -> paths.diskFile(vm, disk)));
         var marker = markers.readMarker(vm);
+        OpenCopy.supersede(paths.directory(vm));
         if (!formerVmDisks.ownsDirectory(vm, history)
-                || Files.exists(paths.rollbackFile(vm))
                 || marker.filter(current -> current.kind() != Marker.Kind.UNMERGED_OVERLAY)
                         .isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
@@ -273,6 +281,7 @@ public final class DiskCopyFiles {
                             .formatted(paths.root(), vm),
                     true);
         }
+        CopyAdmission.judge(paths, stamps, vm, mirroredDiskNames(spec), history).admitForReading();
         if (marker.isPresent()) {
             mergeAllOverlays(vm, marker.get());
         }
@@ -352,6 +361,7 @@ public final class DiskCopyFiles {
         if (disks.isEmpty()) {
             return Optional.empty();
         }
+        OpenCopy.supersede(paths.directory(vm));
         formerVmDisks.claimDirectory(vm, epoch, history);
         markers.recordFirstEpoch(vm, epoch);
         var syncedEpoch = markers.syncedEpoch(vm);
@@ -370,12 +380,23 @@ public final class DiskCopyFiles {
                             .map(AdoptedDomain::flashBytes)
                             .orElseGet(() -> requiredCopySize(vm, disk)));
         }
+        var names = mirroredDiskNames(spec);
+        var admission = CopyAdmission.judgeTarget(paths, stamps, vm, names, history);
+        var keptCopies = new KeptCopies(paths, qemuImg);
+        boolean savesOverwritten =
+                admission.clearForSync(
+                        epoch, names, IntactDisks.holdsData(paths.directory(vm)), keptCopies);
         var baseEpoch =
-                allCopiesHaveSizes(vm, disks, sizes)
+                !admission.hasFindings()
+                                && history.expectedCopy().disputed().isEmpty()
+                                && allCopiesHaveSizes(vm, disks, sizes)
                         ? markers.resyncBaseEpoch(vm, Files.exists(paths.flushCounter(vm)))
                         : Optional.<Epoch>empty();
         mergeOverlaysOfDetachedDisks(vm, disks);
-        IntactDisks.write(paths.directory(vm), epoch, disksStayingIntact(vm, disks, sizes));
+        IntactDisks.write(
+                paths.directory(vm),
+                epoch,
+                new IntactDisks.Offer(disksStayingIntact(vm, disks, sizes), savesOverwritten));
         markers.writeMarker(
                 vm,
                 new Marker(
@@ -411,8 +432,11 @@ public final class DiskCopyFiles {
                         "qcow2");
             }
         }
-        preallocate(vm, disks);
         DurableFile.force(paths.directory(vm));
+        listener.onOpened(admission.open(names));
+        admission.incident().ifPresent(listener::onIncident);
+        keptCopies.requireRoomToRebuild(vm, names);
+        preallocate(vm, disks);
         return baseEpoch;
     }
 
@@ -572,6 +596,24 @@ public final class DiskCopyFiles {
         }
     }
 
+    /**
+     * Runs a step that removes other links to the copies, such as an import's. That changes their
+     * change times, which must not make them suspect.
+     */
+    public void keepSealsWhileUnlinking(Await.Step step) throws IOException {
+        var wrapped = step;
+        for (var vm : listVms()) {
+            for (var disk : paths.diskNames(vm)) {
+                var diskFile = paths.diskFile(vm, disk);
+                if ((int) Files.getAttribute(diskFile, "unix:nlink") > 1) {
+                    var inner = wrapped;
+                    wrapped = () -> ChangeMap.of(diskFile).keepSealDuring(inner);
+                }
+            }
+        }
+        wrapped.run();
+    }
+
     private List<VmName> listVms() throws IOException {
         var vms = new ArrayList<VmName>();
         for (var directory : paths.directories()) {
@@ -597,16 +639,6 @@ public final class DiskCopyFiles {
         }
     }
 
-    private void requireNotRolledBack(VmName vm) {
-        var rollbackMarker = paths.rollbackFile(vm);
-        if (Files.exists(rollbackMarker)) {
-            throw new HypervisorException(
-                    "This server was rolled back to a backup or snapshot, including the disks of %s. The VM was not started here; a server with newer disks can start it. Only if there is none and you accept the older data, delete %s."
-                            .formatted(vm, rollbackMarker),
-                    true);
-        }
-    }
-
     /**
      * Moves the copies aside, because they belong to a previous cluster. Copies that no guest has
      * used may be deleted instead.
@@ -618,6 +650,7 @@ public final class DiskCopyFiles {
                 formerVmDisks.setAsideFromPreviousCluster(vm.get(), directory);
             }
         }
+        stamps.counters().disable();
     }
 
     /**

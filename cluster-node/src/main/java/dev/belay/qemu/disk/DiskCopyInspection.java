@@ -1,13 +1,13 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.Epoch;
+import dev.belay.decision.replica.CopyJudge;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.DiskCopyStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Optional;
@@ -17,25 +17,33 @@ public final class DiskCopyInspection {
     private DiskCopyInspection() {}
 
     /** Inspects the directory that a start would use. This method blocks. */
-    public static DiskCopyStatus inspect(DiskCopyPaths paths, VmName vm, DiskHistory history) {
+    public static DiskCopyStatus inspect(QemuSettings settings, VmName vm, DiskHistory history) {
+        var paths = new DiskCopyPaths(settings);
+        var stamps = new CopyStamps(settings);
         try {
             var directories = new ArrayList<>(paths.setAsideDirectories(vm));
             directories.addFirst(paths.directory(vm));
             for (var directory : directories) {
                 var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
                 if (firstEpoch.filter(history::ownsDisksOfEpoch).isPresent()) {
-                    return statusOf(directory, firstEpoch);
+                    return statusOf(stamps, directory, vm, history);
                 }
             }
-            return DiskCopyStatus.MISSING;
+            // An operator may have put back only the disks, without their records.
+            return stamps.counters().isEnabled()
+                            && history.hasVmRun()
+                            && DiskCopyMarkers.firstEpoch(paths.directory(vm)).isEmpty()
+                    ? statusOf(stamps, paths.directory(vm), vm, history)
+                    : DiskCopyStatus.MISSING;
         } catch (IOException | UncheckedIOException e) {
             return DiskCopyStatus.unusable(
                     Optional.empty(), "its files cannot be read (%s)".formatted(e.getMessage()));
         }
     }
 
-    private static DiskCopyStatus statusOf(Path directory, Optional<Epoch> firstEpoch)
-            throws IOException {
+    private static DiskCopyStatus statusOf(
+            CopyStamps stamps, Path directory, VmName vm, DiskHistory history) throws IOException {
+        var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
         var marker = DiskCopyMarkers.readMarker(directory);
         var existing = DiskCopyPaths.diskNames(directory);
         if (existing.isEmpty() || DiskCopyMarkers.isUnused(marker)) {
@@ -50,12 +58,23 @@ public final class DiskCopyInspection {
             return DiskCopyStatus.unusable(
                     firstEpoch, "it is incomplete, because a sync to it was interrupted");
         }
-        var rollbackFile = directory.resolve(DiskCopyPaths.ROLLBACK_FILE);
-        return Files.exists(rollbackFile)
-                ? DiskCopyStatus.unusable(
-                        firstEpoch,
-                        "the server was rolled back to a backup or snapshot, so the data may be older than Belay knows. To accept that, delete "
-                                + rollbackFile)
-                : new DiskCopyStatus(firstEpoch, complete, Optional.empty());
+        var attached =
+                complete.stream().filter(disk -> !history.newDiskNames().contains(disk)).toList();
+        var evidence = stamps.evidence(directory, vm, attached, history);
+        var check =
+                CopyJudge.worst(CopyJudge.findings(evidence, history.expectedCopy())).toCheck(0);
+        var problem =
+                Optional.of("it is damaged: " + check.reason())
+                        .filter(_ -> check.verdict().isLost());
+        if (stamps.isTracked(directory)) {
+            return new DiskCopyStatus(firstEpoch, complete, problem, Optional.of(check));
+        }
+        var remedy =
+                evidence.wasServerRolledBack()
+                        ? ". To accept that, delete "
+                                + directory.resolve(DiskCopyPaths.ROLLBACK_FILE)
+                        : "";
+        return problem.map(reason -> DiskCopyStatus.unusable(firstEpoch, reason + remedy))
+                .orElseGet(() -> new DiskCopyStatus(firstEpoch, complete, Optional.empty()));
     }
 }

@@ -34,10 +34,12 @@ public final class DiskCopyInventory {
 
     private final DiskCopyPaths paths;
     private final QemuImg qemuImg;
+    private final CopyStamps stamps;
 
     public DiskCopyInventory(QemuSettings settings) {
         paths = new DiskCopyPaths(settings);
         qemuImg = new QemuImg(settings);
+        stamps = new CopyStamps(settings);
     }
 
     public List<DiskFile> listAll() throws IOException {
@@ -113,6 +115,8 @@ public final class DiskCopyInventory {
             var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
             var marker = DiskCopyMarkers.readMarker(directory);
             var intactDisks = IntactDisks.in(directory);
+            // Belay 0.4.0 could not receive it.
+            var note = KeptCopies.readNote(directory).filter(_ -> stamps.counters().isEnabled());
             for (var diskName : DiskCopyPaths.diskNames(directory).stream().sorted().toList()) {
                 var copyFile = DiskCopyPaths.diskFile(directory, diskName);
                 files.add(
@@ -125,7 +129,11 @@ public final class DiskCopyInventory {
                                 mebibytes(Files.size(copyFile)),
                                 mebibytes(qemuImg.allocatedBytes(diskName, copyFile)),
                                 lastModified(copyFile),
-                                isComplete(marker, diskName) || intactDisks.contains(diskName)));
+                                (isComplete(marker, diskName) || intactDisks.contains(diskName))
+                                        && !Files.exists(
+                                                directory.resolve(
+                                                        diskName + KeptCopies.RANGES_SUFFIX)),
+                                note));
             }
         } catch (IOException | HypervisorException e) {
             log.warn("Cannot scan {}", directory, e);
@@ -164,6 +172,8 @@ public final class DiskCopyInventory {
         }
         ChangeMap.of(copyFile).delete();
         deleteWithoutWaiting(copyFile);
+        stamps.forget(directory, file.disk());
+        KeptCopies.onDiskRemoved(directory, file.disk());
         log.warn("{} was removed at an operator's request", copyFile);
         if (DiskCopyPaths.diskNames(directory).isEmpty()) {
             DiskCopyPaths.removeMetadata(directory);

@@ -29,12 +29,16 @@ public final class DiskCopyPaths {
     private static final String FLUSH_COUNTER_FILE = "flushes";
     static final String INTACT_DISKS_FILE = "intact";
     static final String ROLLBACK_FILE = "was-set-back";
+    static final String STAMP_FILE = "stamp.json";
 
     private static final String COPY_SUFFIX = ".raw";
     private static final String PARTIAL_SUFFIX = ".new";
     private static final String SET_ASIDE_INFIX = ".before-";
     private static final String PREVIOUS_OWNER_INFIX = ".of-";
     private static final String PREVIOUS_CLUSTER_INFIX = SET_ASIDE_INFIX + "this-cluster";
+
+    private static final Pattern KEPT_DIRECTORY =
+            Pattern.compile(".*" + Pattern.quote(SET_ASIDE_INFIX) + "e[0-9]+-[a-z]+-[0-9]+");
 
     private final Path root;
 
@@ -158,6 +162,19 @@ public final class DiskCopyPaths {
      */
     Path setAsideDirectory(VmName vm, Epoch epoch) {
         return root.resolve(vm + SET_ASIDE_INFIX + epoch);
+    }
+
+    /** Returns an unused path for {@link KeptCopies}. The label is one word. */
+    Path keptDirectory(VmName vm, Epoch epoch, String label) {
+        return IntStream.iterate(1, i -> i + 1)
+                .mapToObj(i -> root.resolve(vm + SET_ASIDE_INFIX + epoch + "-" + label + "-" + i))
+                .filter(directory -> !Files.exists(directory))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    static boolean isKeptDirectory(Path directory) {
+        return KEPT_DIRECTORY.matcher(directory.getFileName().toString()).matches();
     }
 
     /**
@@ -300,6 +317,7 @@ public final class DiskCopyPaths {
                 Files.deleteIfExists(file);
             }
         }
+        Files.deleteIfExists(directory.resolve(STAMP_FILE));
         for (var file : metadataFiles(directory)) {
             Files.deleteIfExists(file);
         }

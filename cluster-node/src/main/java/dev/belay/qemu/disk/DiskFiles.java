@@ -42,10 +42,16 @@ public final class DiskFiles {
 
     private final QemuSettings settings;
     private final DiskCopyFiles diskCopies;
+    private final CopyListener listener;
 
     public DiskFiles(QemuSettings settings) {
+        this(settings, CopyListener.NONE);
+    }
+
+    public DiskFiles(QemuSettings settings, CopyListener listener) {
         this.settings = settings;
-        this.diskCopies = new DiskCopyFiles(settings);
+        this.listener = listener;
+        this.diskCopies = new DiskCopyFiles(settings, CopyMonitor.NONE, listener);
     }
 
     public static Path overlayDirectory(Path disksDir) {
@@ -95,7 +101,7 @@ public final class DiskFiles {
                     .filter(disk -> disk.kind() == DiskKind.EPHEMERAL)
                     .forEach(new ImageTruncationCheck(settings)::requireNotTruncated);
         }
-        new DiskCopyFiles(settings, monitor).prepareForStart(spec, epoch, history);
+        new DiskCopyFiles(settings, monitor, listener).prepareForStart(spec, epoch, history);
         createEphemeralOverlays(spec, epoch);
     }
 

@@ -8,9 +8,11 @@ import dev.belay.model.VmName;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.replica.HypervisorException;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -29,6 +31,18 @@ public final class IntactDisks {
 
     private static final int SECTOR_BYTES = 512;
 
+    /** No disk can have this name, so Belay 0.4.0 ignores the line. */
+    private static final String SAVE_OVERWRITTEN = "!save";
+
+    /**
+     * What a sync's target says about its old contents.
+     *
+     * @param savesOverwritten whether the primary must first save what it overwrites
+     */
+    public record Offer(List<String> disks, boolean savesOverwritten) {
+        public static final Offer NONE = new Offer(List.of(), false);
+    }
+
     private IntactDisks() {}
 
     /** Returns the disks whose files are complete by themselves and have been used by a guest. */
@@ -42,7 +56,7 @@ public final class IntactDisks {
         if (marker.get().kind() != Marker.Kind.SYNC_INCOMPLETE || !Files.exists(file)) {
             return List.of();
         }
-        var lines = new String(Files.readAllBytes(file), UTF_8).split("\0", 2)[0].lines().toList();
+        var lines = parse(Files.readAllBytes(file));
         // A list that is older than the marker says nothing about the marker's sync.
         boolean isCurrent =
                 !lines.isEmpty()
@@ -51,13 +65,60 @@ public final class IntactDisks {
         return isCurrent ? lines.stream().skip(1).filter(existing::contains).toList() : List.of();
     }
 
+    private static List<String> parse(byte[] content) {
+        return new String(content, UTF_8).split("\0", 2)[0].lines().toList();
+    }
+
+    /** Returns whether the copy still has contents of its own, rather than half of a sync. */
+    static boolean holdsData(Path directory) throws IOException {
+        var kind = DiskCopyMarkers.readMarker(directory).map(Marker::kind);
+        var file = directory.resolve(DiskCopyPaths.INTACT_DISKS_FILE);
+        return kind.isEmpty()
+                || kind.get() == Marker.Kind.UNMERGED_OVERLAY
+                || !in(directory).isEmpty()
+                || (Files.exists(file)
+                        && parse(Files.readAllBytes(file)).contains(SAVE_OVERWRITTEN));
+    }
+
+    public static Offer readOn(PairAddress peer) throws IOException {
+        try (var client = NbdClient.open(peer.host(), peer.nbdPort(), EXPORT_NAME)) {
+            var content = new ByteArrayOutputStream();
+            // The text is padded to whole sectors, and a read beyond them fails.
+            for (var sector = client.read(0, SECTOR_BYTES); sector.length > 0; ) {
+                content.write(sector);
+                sector =
+                        sector[SECTOR_BYTES - 1] == 0
+                                ? new byte[0]
+                                : readIfPresent(client, content.size());
+            }
+            var lines = parse(content.toByteArray());
+            return new Offer(
+                    lines.stream().skip(1).filter(line -> !line.equals(SAVE_OVERWRITTEN)).toList(),
+                    lines.contains(SAVE_OVERWRITTEN));
+        } catch (NbdClient.UnknownExportException _) {
+            return Offer.NONE;
+        }
+    }
+
+    private static byte[] readIfPresent(NbdClient client, long offset) throws IOException {
+        try {
+            return client.read(offset, SECTOR_BYTES);
+        } catch (NbdClient.DiskErrorException _) {
+            return new byte[0];
+        }
+    }
+
     /** Replaces the list. Call this before the sync's marker is written. */
-    static void write(Path directory, Epoch epoch, List<String> diskNames) throws IOException {
-        if (diskNames.isEmpty()) {
+    static void write(Path directory, Epoch epoch, Offer offer) throws IOException {
+        var lines = new ArrayList<>(offer.disks());
+        if (offer.savesOverwritten()) {
+            lines.addFirst(SAVE_OVERWRITTEN);
+        }
+        if (lines.isEmpty()) {
             delete(directory);
             return;
         }
-        var text = (epoch.value() + "\n" + String.join("\n", diskNames)).getBytes(UTF_8);
+        var text = (epoch.value() + "\n" + String.join("\n", lines)).getBytes(UTF_8);
         DurableFile.write(
                 directory.resolve(DiskCopyPaths.INTACT_DISKS_FILE),
                 Arrays.copyOf(text, Math.ceilDiv(text.length, SECTOR_BYTES) * SECTOR_BYTES));

@@ -16,6 +16,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -55,11 +56,17 @@ public final class NbdClient implements BlockDevice, AutoCloseable {
     }
 
     public static NbdClient open(String host, int port, String export) throws IOException {
+        return open(host, port, export, Duration.ofMillis(TIMEOUT_MILLIS));
+    }
+
+    /** Opens a connection whose requests may each take this long. */
+    public static NbdClient open(String host, int port, String export, Duration timeout)
+            throws IOException {
         var description = "NBD export %s on %s".formatted(export, host);
         var socket = new Socket();
         try {
             socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
-            socket.setSoTimeout(TIMEOUT_MILLIS);
+            socket.setSoTimeout((int) timeout.toMillis());
             socket.setTcpNoDelay(true);
             return new NbdClient(
                             socket, socket.getInputStream(), socket.getOutputStream(), description)

@@ -4,6 +4,7 @@ import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * The programs, directories and options with which this server runs VMs.
@@ -28,6 +29,8 @@ import java.time.Duration;
  *     before the lease expires.
  * @param sharedDiskPause how long a VM with a shared disk may stay paused before it is killed
  * @param timeout how long to wait for any single program while starting a VM
+ * @param copyCounterDir a directory apart from {@code disksDir} for the counters of the disk
+ *     copies' stamps; empty if copies are not stamped
  */
 @RecordBuilder
 public record QemuSettings(
@@ -48,7 +51,8 @@ public record QemuSettings(
         Duration timeout,
         PairSettings pairs,
         ConfinementSettings confinement,
-        StorageSettings storage) {
+        StorageSettings storage,
+        Optional<Path> copyCounterDir) {
 
     public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(15);
 

@@ -70,9 +70,9 @@ public final class MigrationSource {
         diskSync =
                 new DiskSyncJobs(
                         settings,
-                        manifest,
+                        replica,
                         qmp,
-                        targetEpoch,
+                        state.peer(),
                         diskIndexesToCopy,
                         diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, targetEpoch),
                         (diskIndex, node) ->

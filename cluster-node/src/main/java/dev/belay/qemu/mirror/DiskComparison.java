@@ -15,6 +15,7 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,18 +63,18 @@ public final class DiskComparison {
     }
 
     /**
-     * Compares the disks. If the result is true, each local copy's {@link
+     * Compares the disks. If there is a result, each local copy's {@link
      * PairQemuArguments#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
-     * If it is false, a full sync is needed.
+     * Otherwise, a full sync is needed.
      */
-    boolean tryCompare(
+    Optional<PeerChecksumClient.Differences> tryCompare(
             PairAddress peerAddress,
             Supplier<Map<Integer, ChunkSet>> selection,
             SyncProgressTracker progress,
             Runnable throwIfAborted) {
         try {
             if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
-                return false;
+                return Optional.empty();
             }
             var checksumClient = new PeerChecksumClient(settings, manifest, peerAddress);
             // Select only after tracking has begun, so that no write falls between the two.
@@ -82,24 +83,25 @@ public final class DiskComparison {
                 checksumClient.requestChecksums(selection.get());
             } catch (IOException e) {
                 log.debug("{} has no existing disk copy to compare with", manifest.replicaId(), e);
-                return false;
+                return Optional.empty();
             }
 
             // The comparison counts as the first 50% of the progress, and copying the differences
             // as the rest.
-            checksumClient
-                    .findDifferences(progress, 50, throwIfAborted)
+            var differences = checksumClient.findDifferences(progress, 50, throwIfAborted);
+            differences
+                    .chunks()
                     .forEach((diskIndex, chunks) ->
                             markDirty(diskIndex, localNodeName(diskIndex), chunks, throwIfAborted));
 
-            return true;
+            return Optional.of(differences);
         } catch (IOException | RuntimeException e) {
             throwIfAborted.run();
             log.warn(
                     "{}: disk comparison failed; falling back to a full sync",
                     manifest.replicaId(),
                     e);
-            return false;
+            return Optional.empty();
         }
     }
 

@@ -56,6 +56,8 @@ public final class DiskResize {
                         diskIndex,
                         disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
         var grownSpec = oldSpec.withDisks(disks);
+        // Enlarging would hide that a file was shortened, or create a missing one.
+        replica.copy().requireFilesInPlace();
         new DiskCopyFiles(settings).growDisks(grownSpec);
         for (var diskIndex : indexesToGrow) {
             new DiskCopyPaths(settings).changeMap(oldSpec.name(), disks.get(diskIndex)).reset();

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
@@ -15,6 +16,7 @@ import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.FlushCounter;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
@@ -24,6 +26,7 @@ import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,6 +35,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -56,8 +60,10 @@ public final class DiskSyncJobs {
     }
 
     private final QemuSettings settings;
+    private final Replica replica;
     private final Manifest manifest;
     private final PairQmp qmp;
+    private final ReplicaId peer;
     private final Epoch peerEpoch;
     private final List<Integer> diskIndexes;
     private final IntFunction<String> targetNodeName;
@@ -71,7 +77,7 @@ public final class DiskSyncJobs {
 
     private boolean wereDisksCompared;
     private PeerChangeMaps.Selection selection =
-            new PeerChangeMaps.Selection(Map.of(), Optional.empty());
+            PeerChangeMaps.Selection.everything(Optional.empty());
     private BlockJobLimits limits;
 
     /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
@@ -97,16 +103,18 @@ public final class DiskSyncJobs {
      */
     public DiskSyncJobs(
             QemuSettings settings,
-            Manifest manifest,
+            Replica replica,
             PairQmp qmp,
-            Epoch peerEpoch,
+            ReplicaId peer,
             List<Integer> diskIndexes,
             IntFunction<String> targetNodeName,
             TargetNodeFactory targetNodeFactory) {
         this.settings = settings;
-        this.manifest = manifest;
+        this.replica = replica;
+        this.manifest = replica.manifest();
         this.qmp = qmp;
-        this.peerEpoch = peerEpoch;
+        this.peer = peer;
+        this.peerEpoch = peer.epoch();
         this.diskIndexes = diskIndexes;
         this.targetNodeName = targetNodeName;
         this.targetNodeFactory = targetNodeFactory;
@@ -122,6 +130,30 @@ public final class DiskSyncJobs {
     public void start(
             PairAddress peerAddress, SyncProgressTracker progress, Runnable throwIfAborted) {
         PeerReachability.requireReachable(peerAddress);
+        try {
+            var guard =
+                    new SyncGuard(
+                            settings,
+                            replica,
+                            qmp,
+                            peer,
+                            peerAddress,
+                            !diskIndexes.isEmpty(),
+                            throwIfAborted);
+            chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
+            startJobs(peerAddress, guard.canReadSourceFiles(), progress, throwIfAborted);
+        } catch (IOException e) {
+            throw new HypervisorException(
+                    "the disk copies could not be checked: " + e.getMessage(), true);
+        }
+    }
+
+    private void chooseBlocksToCopy(
+            PairAddress peerAddress,
+            SyncGuard guard,
+            SyncProgressTracker progress,
+            Runnable throwIfAborted)
+            throws IOException {
         // A partial resync needs QEMU 10.1. The resync job copies a block to the peer before the
         // guest overwrites that block (copy-before-write). If that copy fails, earlier versions
         // also fail the guest's write.
@@ -135,6 +167,7 @@ public final class DiskSyncJobs {
                         .baseEpoch()
                         .filter(baseEpoch ->
                                 canResyncPartially
+                                        && !guard.needsComparison()
                                         && allDisksHaveBitmap(
                                                 PairQemuArguments.missedWritesBitmapName(
                                                         baseEpoch)));
@@ -145,12 +178,15 @@ public final class DiskSyncJobs {
                                         || new FlushCounter(files, baseEpoch)
                                                 .peerHasAllFlushedWrites(peerAddress))
                         .map(PairQemuArguments::missedWritesBitmapName);
-        boolean needsComparison = resyncBitmap.isEmpty() && canResyncPartially;
-        boolean wasPeerRolledBack = needsComparison && trackedEpoch.isPresent();
-        var selectedChunks =
-                needsComparison
-                        ? selectChunks(peerAddress, wasPeerRolledBack)
-                        : Map.<Integer, ChunkSet>of();
+        boolean needsComparison =
+                resyncBitmap.isEmpty() && canResyncPartially && guard.canReadSourceFiles();
+        boolean wasPeerRolledBack = resyncBitmap.isEmpty() && trackedEpoch.isPresent();
+        Supplier<PeerChangeMaps.Selection> selector =
+                () -> selectChunks(peerAddress, wasPeerRolledBack, guard);
+        if (resyncBitmap.isEmpty() && !diskIndexes.isEmpty()) {
+            guard.requireSourceNotRolledBack(selector.get());
+        }
+        var selectedChunks = needsComparison ? selection.chunks() : Map.<Integer, ChunkSet>of();
         long totalBytesToRead =
                 diskIndexes.stream()
                         .mapToLong(diskIndex -> bytesToRead(diskIndex, selectedChunks))
@@ -161,18 +197,22 @@ public final class DiskSyncJobs {
             progress.awaitLocalTransferSlot(throwIfAborted);
             PeerReachability.requireReachable(peerAddress);
         }
+        var differences = Optional.<PeerChecksumClient.Differences>empty();
         if (needsComparison) {
-            wereDisksCompared =
+            differences =
                     comparison.tryCompare(
-                            peerAddress,
-                            () -> selectChunks(peerAddress, wasPeerRolledBack),
-                            progress,
-                            throwIfAborted);
-            resyncBitmap =
-                    wereDisksCompared
-                            ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
-                            : Optional.empty();
+                            peerAddress, () -> selector.get().chunks(), progress, throwIfAborted);
+            wereDisksCompared = differences.isPresent();
+            resyncBitmap = differences.map(_ -> PairQemuArguments.diffBitmapName(peerEpoch));
         }
+        guard.review(differences, selector, progress);
+    }
+
+    private void startJobs(
+            PairAddress peerAddress,
+            boolean canReadSourceFiles,
+            SyncProgressTracker progress,
+            Runnable throwIfAborted) {
         progress.throttle().beginCopy();
         limits = new BlockJobLimits(qmp, progress.throttle(), diskIndexes.size());
         // Check the peer again, because the steps above may have taken a long time.
@@ -215,7 +255,9 @@ public final class DiskSyncJobs {
             var disk = manifest.spec().disks().get(diskIndex);
             // Record the allocation only for a mirrored disk, because offsets in an ephemeral
             // disk's file do not correspond to disk offsets.
-            if (!resyncingIndexes.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
+            if (!resyncingIndexes.contains(diskIndex)
+                    && disk.kind() == DiskKind.MIRRORED
+                    && canReadSourceFiles) {
                 allocationByDisk.put(
                         diskIndex,
                         DiskAllocation.scan(
@@ -237,16 +279,21 @@ public final class DiskSyncJobs {
         }
     }
 
-    private Map<Integer, ChunkSet> selectChunks(
-            PairAddress peerAddress, boolean wasPeerRolledBack) {
-        selection =
-                wasPeerRolledBack
-                        ? new PeerChangeMaps.Selection(
-                                Map.of(),
-                                Optional.of(
-                                        "they were read in full, because the other copy may have been rolled back"))
-                        : new PeerChangeMaps(settings, manifest.spec(), peerAddress).select();
-        return selection.chunks();
+    private PeerChangeMaps.Selection selectChunks(
+            PairAddress peerAddress, boolean wasPeerRolledBack, SyncGuard guard) {
+        if (guard.needsFullComparison()) {
+            selection =
+                    PeerChangeMaps.Selection.everything(
+                            Optional.of("they were read in full, because this copy was suspect"));
+        } else if (wasPeerRolledBack) {
+            selection =
+                    PeerChangeMaps.Selection.everything(
+                            Optional.of(
+                                    "they were read in full, because the other copy may have been rolled back"));
+        } else {
+            selection = new PeerChangeMaps(settings, manifest.spec(), peerAddress).select();
+        }
+        return selection;
     }
 
     private long bytesToRead(int diskIndex, Map<Integer, ChunkSet> selectedChunks) {

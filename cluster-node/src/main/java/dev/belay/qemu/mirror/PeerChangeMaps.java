@@ -46,8 +46,22 @@ public record PeerChangeMaps(QemuSettings settings, VmSpec spec, PairAddress pee
         }
     }
 
-    /** The chunks to compare by disk index, and why any disk must be compared in full. */
-    record Selection(Map<Integer, ChunkSet> chunks, Optional<String> doubt) {
+    /**
+     * The chunks to compare, by disk index.
+     *
+     * @param sourceChanges those of them that this server has written
+     * @param doubt why any disk must be compared in full
+     * @param isSourceRolledBack whether the peer has seen a later state of this server's copy
+     */
+    record Selection(
+            Map<Integer, ChunkSet> chunks,
+            Map<Integer, ChunkSet> sourceChanges,
+            Optional<String> doubt,
+            boolean isSourceRolledBack) {
+        static Selection everything(Optional<String> doubt) {
+            return new Selection(Map.of(), Map.of(), doubt, false);
+        }
+
         String summarize(long copiedBytes) {
             var scope =
                     doubt.isPresent()
@@ -69,13 +83,16 @@ public record PeerChangeMaps(QemuSettings settings, VmSpec spec, PairAddress pee
      */
     Selection select() {
         var chunks = new HashMap<Integer, ChunkSet>();
+        var sourceChanges = new HashMap<Integer, ChunkSet>();
         var doubt = Optional.<String>empty();
+        boolean isSourceRolledBack = false;
         for (var entry : ChangeTracker.mapsOf(settings, spec).entrySet()) {
             try {
-                chunks.put(
-                        entry.getKey(),
-                        accessPeerMap(entry.getKey(), peer -> select(entry.getValue(), peer)));
+                var changes = accessPeerMap(entry.getKey(), peer -> select(entry.getValue(), peer));
+                chunks.put(entry.getKey(), changes.local().union(changes.peer().toBitSet()));
+                sourceChanges.put(entry.getKey(), changes.local());
             } catch (IOException e) {
+                isSourceRolledBack |= e instanceof SourceRolledBackException;
                 doubt =
                         Optional.of(
                                 "disk '%s' was read in full, because %s"
@@ -84,10 +101,20 @@ public record PeerChangeMaps(QemuSettings settings, VmSpec spec, PairAddress pee
                                                 e.getMessage()));
             }
         }
-        return new Selection(chunks, doubt);
+        return new Selection(chunks, sourceChanges, doubt, isSourceRolledBack);
     }
 
-    private static ChunkSet select(ChangeMap local, ChangeMapFormat peer) throws IOException {
+    private record Changes(ChunkSet local, ChunkSet peer) {}
+
+    private static final class SourceRolledBackException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        private SourceRolledBackException() {
+            super("one of its copies was rolled back");
+        }
+    }
+
+    private static Changes select(ChangeMap local, ChangeMapFormat peer) throws IOException {
         var localHeader = local.access(ChangeMapFormat::readHeader);
         var peerHeader = peer.readHeader();
         // Either sync point may concern a third server.
@@ -102,13 +129,15 @@ public record PeerChangeMaps(QemuSettings settings, VmSpec spec, PairAddress pee
         if (points.isEmpty()) {
             throw new IOException("the change maps have no record of an earlier sync");
         }
-        if (!points.stream()
-                .allMatch(point ->
-                        localHeader.contains(point.local()) && peerHeader.contains(point.peer()))) {
+        if (!points.stream().allMatch(point -> localHeader.contains(point.local()))) {
+            throw new SourceRolledBackException();
+        }
+        if (!points.stream().allMatch(point -> peerHeader.contains(point.peer()))) {
             throw new IOException("one of its copies was rolled back");
         }
         var point = points.getFirst();
-        return local.access(map -> map.changesSince(point.local()))
-                .union(peer.changesSince(point.peer()).toBitSet());
+        return new Changes(
+                local.access(map -> map.changesSince(point.local())),
+                peer.changesSince(point.peer()));
     }
 }

@@ -40,6 +40,22 @@ public final class PeerChecksumClient {
 
     private Map<Integer, ChunkSet> selections = Map.of();
 
+    /**
+     * The outcome of a comparison, by disk index.
+     *
+     * @param unreadable the differing chunks that this server could not read
+     */
+    public record Differences(Map<Integer, ChunkSet> chunks, Map<Integer, ChunkSet> unreadable) {}
+
+    /** The peer also offers a size of 0 if it has nothing to compare. */
+    static final class SizeMismatchException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        private SizeMismatchException(int diskIndex) {
+            super("the copies of disk %d differ in size".formatted(diskIndex));
+        }
+    }
+
     public PeerChecksumClient(QemuSettings settings, Manifest manifest, PairAddress peerAddress) {
         this.settings = settings;
         this.manifest = manifest;
@@ -73,21 +89,15 @@ public final class PeerChecksumClient {
     /**
      * Asks the peer to start computing checksums. Throws if the peer exports no exchange file, or
      * if its disks differ in size from the local disks.
+     *
+     * @param chunksByDisk limits the comparison of some disks to these chunks
      */
-    public void requestChecksums() throws IOException {
-        requestChecksums(Map.of());
-    }
-
-    /**
-     * Limits the comparison of some disks to the given chunks. Only a peer with change maps
-     * supports that.
-     */
-    void requestChecksums(Map<Integer, ChunkSet> chunksByDisk) throws IOException {
+    public void requestChecksums(Map<Integer, ChunkSet> chunksByDisk) throws IOException {
         selections = chunksByDisk;
         for (var diskIndex : diskIndexes) {
             var header = readHeader(diskIndex);
             if (header.diskSize() != Files.size(localDiskFile(diskIndex))) {
-                throw new IOException("the copies of disk %d differ in size".formatted(diskIndex));
+                throw new SizeMismatchException(diskIndex);
             }
         }
         for (var diskIndex : diskIndexes) {
@@ -105,10 +115,11 @@ public final class PeerChecksumClient {
      *
      * @param endPercent the progress percentage to report on completion
      */
-    public Map<Integer, ChunkSet> findDifferences(
+    public Differences findDifferences(
             SyncProgressTracker progress, int endPercent, Runnable throwIfAborted)
             throws IOException {
         var chunksByDisk = new TreeMap<Integer, ChunkSet>();
+        var unreadable = new TreeMap<Integer, ChunkSet>();
         for (var diskIndex : diskIndexes) {
             progress.resetStallTimer();
             DiskChecksums.ProgressListener progressListener =
@@ -126,9 +137,10 @@ public final class PeerChecksumClient {
                                             ChunkSet.all(Files.size(localDiskFile(diskIndex)))),
                                     requestId,
                                     progressListener,
-                                    false);
+                                    true);
                     var exchangeFile = openExchangeFile(diskIndex)) {
                 awaitResponse(exchangeFile, progress, throwIfAborted);
+                unreadable.put(diskIndex, localChecksums.unreadableChunks());
                 chunksByDisk.put(
                         diskIndex,
                         localChecksums.differingChunks((offset, length) -> {
@@ -141,7 +153,7 @@ public final class PeerChecksumClient {
                 readHeader(exchangeFile).requireMatch(requestId, localChecksums.diskSize());
             }
         }
-        return chunksByDisk;
+        return new Differences(chunksByDisk, unreadable);
     }
 
     private void awaitResponse(

@@ -1,18 +1,16 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.decision.DiskRange;
 import dev.belay.decision.SyncStage;
 import dev.belay.job.ProgressStream;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ChunkSet;
-import dev.belay.qemu.disk.DiskChecksums;
-import dev.belay.qemu.disk.NbdClient;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.mirror.DiskComparison;
+import dev.belay.qemu.mirror.CopyPair;
+import dev.belay.qemu.mirror.CopyPair.Side;
 import dev.belay.qemu.mirror.PeerChecksumClient;
-import dev.belay.qemu.replica.ChangeTracker;
-import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replication.CopyTimeEstimator;
-import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.replication.SyncThrottle;
@@ -22,13 +20,15 @@ import dev.belay.replica.HypervisorException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Arrays;
-import java.util.BitSet;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /**
  * Compares a running VM's local disks with their copies on the peer server. All methods block.
@@ -37,10 +37,7 @@ import java.util.function.BooleanSupplier;
  * write, so each mismatched chunk is then read from both servers. A sector counts as different only
  * if its two copies are unequal and neither copy changes when the writes in flight complete.
  */
-public final class DiskVerification {
-    private static final int SECTOR_BYTES = 512;
-    private static final int READ_BYTES = 1 << 20;
-
+public final class DiskVerification implements Closeable {
     /**
      * A single reread is not enough. A guest may change a sector and then change it back, which
      * makes the sector appear unchanged.
@@ -48,18 +45,51 @@ public final class DiskVerification {
     private static final int MAX_REREADS = 8;
 
     /**
-     * The comparison stops counting bytes once this many reads have found differences. A resync
-     * still copies all mismatched chunks.
+     * Once this many pieces of a disk have had faults, its other mismatched chunks are taken as
+     * different without being read.
      */
-    private static final int MAX_DIFFERING_READS = 100;
+    private static final int MAX_FAULTY_PIECES = 100;
 
     private static final int CHECKSUM_PHASE_PERCENT = 90;
+
+    /** What the comparisons so far have found. */
+    public static final class Findings {
+        private final Map<String, Long> differingBytes = new LinkedHashMap<>();
+        private final List<DiskRange> differences = new ArrayList<>();
+        private final List<DiskRange> unreadableLocally = new ArrayList<>();
+        private final List<DiskRange> unreadableOnPeer = new ArrayList<>();
+        private final List<DiskRange> unreadableOnBoth = new ArrayList<>();
+
+        /** Returns a lower bound for each compared disk, by name. */
+        public Map<String, Long> differingBytes() {
+            return new LinkedHashMap<>(differingBytes);
+        }
+
+        /** Covers the sectors that both servers can read, but that differ. */
+        public List<DiskRange> differences() {
+            return List.copyOf(differences);
+        }
+
+        public List<DiskRange> unreadableOnlyOn(Side side) {
+            return List.copyOf(side == Side.LOCAL ? unreadableLocally : unreadableOnPeer);
+        }
+
+        public List<DiskRange> unreadableOnBoth() {
+            return List.copyOf(unreadableOnBoth);
+        }
+
+        public boolean isEmpty() {
+            return Stream.of(differences, unreadableLocally, unreadableOnPeer, unreadableOnBoth)
+                    .allMatch(List::isEmpty);
+        }
+    }
 
     private final QemuSettings settings;
     private final PairMember member;
     private final Manifest manifest;
     private final BooleanSupplier isCanceled;
-    private Map<Integer, ChunkSet> mismatchedChunks = Map.of();
+    private final Findings findings = new Findings();
+    private Optional<PeerChecksumClient> lastClient = Optional.empty();
 
     public DiskVerification(QemuSettings settings, PairMember member, BooleanSupplier isCanceled) {
         this.settings = settings;
@@ -68,11 +98,12 @@ public final class DiskVerification {
         this.isCanceled = isCanceled;
     }
 
-    /**
-     * Waits for a free slot in the server's queue for large disk jobs, and compares the disks.
-     * Returns a lower bound for the number of differing bytes, by disk name.
-     */
-    public Map<String, Long> compare(BulkQueue queue, ProgressStream listener) throws IOException {
+    public Findings findings() {
+        return findings;
+    }
+
+    /** Waits for a free slot in the server's queue for large disk jobs, and compares all disks. */
+    public void compareAll(BulkQueue queue, ProgressStream listener) throws IOException {
         var percent = new AtomicInteger();
         var estimator =
                 new CopyTimeEstimator(transfer ->
@@ -85,161 +116,134 @@ public final class DiskVerification {
                                                         transfer.bytes(),
                                                         transfer.totalBytes())));
         try (var queueTicket = SyncTicket.forVerification(queue, manifest.spec())) {
-            return compare(
-                    new SyncProgressTracker(
-                            SyncStage.MIRROR,
-                            settings.pairs().stallTimeout(),
+            var progress =
+                    newTracker(
                             new SyncContext(
                                     (_, percentDone) -> percent.set(percentDone),
                                     estimator,
                                     queueTicket,
-                                    SyncThrottle.none()),
-                            0));
+                                    SyncThrottle.none()));
+            progress.awaitLocalTransferSlot(this::checkNotAborted);
+            compare(Map.of(), progress);
         }
     }
 
-    private Map<String, Long> compare(SyncProgressTracker progress) throws IOException {
-        progress.awaitLocalTransferSlot(this::checkNotAborted);
+    /** Compares one short range. It does not wait for a slot, because the caller throttles it. */
+    void compare(DiskRange range, BulkQueue queue) throws IOException {
+        var selection = new HashMap<Integer, ChunkSet>();
+        for (int index : manifest.spec().mirroredDiskIndexes()) {
+            var disk = manifest.spec().disks().get(index).name();
+            selection.put(
+                    index,
+                    ChunkSet.covering(
+                            sizeOf(disk), disk.equals(range.disk()) ? List.of(range) : List.of()));
+        }
+        try (var queueTicket = SyncTicket.forVerification(queue, manifest.spec())) {
+            compare(
+                    selection,
+                    newTracker(
+                            new SyncContext(
+                                    (_, _) -> {},
+                                    new CopyTimeEstimator(),
+                                    queueTicket,
+                                    SyncThrottle.none())));
+        }
+    }
+
+    long sizeOf(String diskName) throws IOException {
+        var disk =
+                manifest.spec().disks().stream()
+                        .filter(candidate -> candidate.name().equals(diskName))
+                        .findFirst()
+                        .orElseThrow();
+        return Files.size(
+                new DiskFiles(settings)
+                        .file(manifest.spec().name(), disk, manifest.replicaId().epoch()));
+    }
+
+    private SyncProgressTracker newTracker(SyncContext context) {
+        return new SyncProgressTracker(
+                SyncStage.MIRROR, settings.pairs().stallTimeout(), context, 0);
+    }
+
+    private void compare(Map<Integer, ChunkSet> selection, SyncProgressTracker progress)
+            throws IOException {
+        member.replica().copy().requireFilesInPlace();
         var checksumClient =
                 new PeerChecksumClient(settings, manifest, member.state().secondaryAddress());
-        checksumClient.requestChecksums();
-        try (Closeable _ = checksumClient::cancelRequest) {
-            mismatchedChunks =
-                    checksumClient.findDifferences(
-                            progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
-        }
-        var differingBytesByDisk = new LinkedHashMap<String, Long>();
-        for (var entry : mismatchedChunks.entrySet()) {
-            differingBytesByDisk.put(
-                    manifest.spec().disks().get(entry.getKey()).name(),
-                    countDifferingBytes(entry.getKey(), entry.getValue(), progress));
-        }
-        checkNotAborted();
-        if (differingBytesByDisk.values().stream().allMatch(bytes -> bytes == 0)) {
-            Files.deleteIfExists(differencesMarker(member));
-        }
-        return differingBytesByDisk;
-    }
-
-    private long countDifferingBytes(int diskIndex, ChunkSet chunks, SyncProgressTracker progress)
-            throws IOException {
-        long totalBytes = chunks.ranges().mapToLong(DiskChecksums.Range::length).sum();
-        long checkedBytes = 0;
-        progress.resetStallTimer();
-        long differingBytes = 0;
-        int differingReads = 0;
-        try (var localDisk =
-                        NbdClient.open(
-                                settings.nbdAddress(),
-                                manifest.nbdPort(),
-                                QemuCommand.exportName(
-                                        manifest.spec(), diskIndex, manifest.replicaId().epoch()));
-                var peerDisk = member.openPeerDisk(diskIndex)) {
-            for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
-                var range = ranges.next();
-                for (long offset = range.from();
-                        offset < range.end() && differingReads < MAX_DIFFERING_READS;
-                        offset += READ_BYTES) {
-                    checkNotAborted();
-                    int length = (int) Math.min(READ_BYTES, range.end() - offset);
-                    long sectorCount = countDifferingSectors(localDisk, peerDisk, offset, length);
-                    checkedBytes += length;
-                    progress.recordProgress(checkedBytes, totalBytes - checkedBytes);
-                    differingBytes += sectorCount * SECTOR_BYTES;
-                    differingReads += sectorCount > 0 ? 1 : 0;
-                }
+        checksumClient.requestChecksums(selection);
+        lastClient = Optional.of(checksumClient);
+        var mismatches =
+                checksumClient.findDifferences(
+                        progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
+        for (var entry : mismatches.chunks().entrySet()) {
+            try (var copies = member.copyPair(entry.getKey())) {
+                examine(copies, entry.getValue(), progress);
             }
         }
-        return differingBytes;
-    }
-
-    private int countDifferingSectors(
-            NbdClient localDisk, NbdClient peerDisk, long offset, int length) throws IOException {
-        var localData = localDisk.read(offset, length);
-        byte[] peerData;
-        try {
-            peerData = peerDisk.read(offset, length);
-        } catch (NbdClient.DiskErrorException _) {
-            // Count a read error as one differing sector, because rewriting the data in a resync
-            // may repair the peer's copy.
-            return 1;
-        }
-        var differingSectors = unequalSectors(localData, peerData);
-        for (int round = 0; round < MAX_REREADS && !differingSectors.isEmpty(); round++) {
-            member.qmp().drain();
-            differingSectors.andNot(unequalSectors(localData, localDisk.read(offset, length)));
-            differingSectors.andNot(unequalSectors(peerData, peerDisk.read(offset, length)));
-        }
-        return differingSectors.cardinality();
-    }
-
-    private static BitSet unequalSectors(byte[] left, byte[] right) {
-        var sectors = new BitSet();
-        for (int offset = 0; offset < left.length; offset += SECTOR_BYTES) {
-            int end = Math.min(left.length, offset + SECTOR_BYTES);
-            sectors.set(
-                    offset / SECTOR_BYTES, !Arrays.equals(left, offset, end, right, offset, end));
-        }
-        return sectors;
-    }
-
-    /**
-     * Reports the peer as lost, so that the cluster stops treating the peer's copy as valid (safety
-     * rule 2). The subsequent resync repairs the differences. Must run on the VM's work queue.
-     */
-    public void markPeerOutdated() throws IOException {
-        recordDifferences();
-        member.peerLossHandler().onPeerLost("verification found that its disk copy differs");
-    }
-
-    /**
-     * Records the differences so that the next resync or live migration copies them. Otherwise, a
-     * guest that migrates to the peer would see its data change. Must run on the VM's work queue.
-     */
-    public void recordDifferences() throws IOException {
-        markMismatchedChunksDirty();
-        Files.writeString(differencesMarker(member), "");
-        // The sync points wrongly say that the copies are equal. The marker prevents new ones.
-        for (var map : ChangeTracker.mapsOf(settings, manifest.spec()).values()) {
-            map.reset();
-        }
-    }
-
-    private void markMismatchedChunksDirty() {
         checkNotAborted();
-        var peerEpoch = member.state().peer().epoch();
-        var comparison =
-                new DiskComparison(
-                        settings,
-                        manifest,
-                        member.qmp(),
-                        peerEpoch,
-                        manifest.spec().mirroredDiskIndexes());
-        mismatchedChunks.forEach((diskIndex, chunks) -> {
-            var quorumBlockNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);
-            member.qmp().addBitmap(quorumBlockNode, PairQemuArguments.diffBitmapName(peerEpoch));
-            comparison.markDirty(diskIndex, quorumBlockNode, chunks, () -> {});
-        });
+        member.replica().copy().requireFilesInPlace();
     }
 
-    /**
-     * Returns whether the primary's last verification found differences that are still unrepaired.
-     */
-    public static boolean hasDifferences(PairMember member) {
-        return member.writesToBothCopies() && Files.exists(differencesMarker(member));
+    private void examine(CopyPair copies, ChunkSet chunks, SyncProgressTracker progress)
+            throws IOException {
+        long totalBytes = chunks.bytes();
+        long checkedBytes = 0;
+        int faultyPieces = 0;
+        progress.resetStallTimer();
+        findings.differingBytes.putIfAbsent(copies.diskName(), 0L);
+        for (var range : copies.pieces(chunks)) {
+            if (faultyPieces == MAX_FAULTY_PIECES) {
+                chunks.ranges()
+                        .filter(rest -> rest.end() > range.offset())
+                        .forEach(rest ->
+                                findings.differences.add(
+                                        new DiskRange(range.disk(), rest.from(), rest.length())));
+                return;
+            }
+            checkNotAborted();
+            faultyPieces += examine(copies, copies.read(range)) ? 1 : 0;
+            checkedBytes += range.length();
+            progress.recordProgress(checkedBytes, totalBytes - checkedBytes);
+        }
     }
 
-    private static Path differencesMarker(PairMember member) {
-        return member.replica().files().differencesMarker(member.state().peer().epoch());
+    /** Returns whether the piece has a fault. */
+    private boolean examine(CopyPair copies, CopyPair.Piece piece) throws IOException {
+        var differing = piece.local().differences(piece.peer());
+        for (int round = 0; round < MAX_REREADS && !differing.isEmpty(); round++) {
+            member.qmp().drain();
+            var again = copies.read(piece.range());
+            differing.andNot(piece.local().differences(again.local()));
+            differing.andNot(piece.peer().differences(again.peer()));
+        }
+        var ranges = piece.rangesOf(differing);
+        findings.differences.addAll(DiskRange.cover(ranges));
+        findings.differingBytes.merge(
+                copies.diskName(), ranges.stream().mapToLong(DiskRange::length).sum(), Long::sum);
+        findings.unreadableLocally.addAll(piece.rangesOf(piece.unreadableOnlyOn(Side.LOCAL)));
+        findings.unreadableOnPeer.addAll(piece.rangesOf(piece.unreadableOnlyOn(Side.PEER)));
+        findings.unreadableOnBoth.addAll(piece.rangesOf(piece.unreadableOnBoth()));
+        return !differing.isEmpty()
+                || !piece.local().unreadable().isEmpty()
+                || !piece.peer().unreadable().isEmpty();
     }
 
-    private void checkNotAborted() {
+    void checkNotAborted() {
         if (isCanceled.getAsBoolean() || !member.writesToBothCopies()) {
             throw new HypervisorException(
                     isCanceled.getAsBoolean()
                             ? "it was canceled"
                             : "replication was interrupted. Try again when the VM is protected",
                     false);
+        }
+    }
+
+    /** Lets the peer stop hashing, and poll less often. */
+    @Override
+    public void close() throws IOException {
+        if (lastClient.isPresent()) {
+            lastClient.get().cancelRequest();
         }
     }
 }

@@ -78,9 +78,9 @@ public final class LockstepSync {
         this.diskSync =
                 new DiskSyncJobs(
                         settings,
-                        manifest,
+                        member.replica(),
                         qmp,
-                        secondaryEpoch,
+                        member.state().peer(),
                         manifest.spec().mirroredDiskIndexes(),
                         this::initialSyncNodeName,
                         (diskIndex, node) ->

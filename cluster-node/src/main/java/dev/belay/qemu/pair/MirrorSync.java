@@ -55,9 +55,9 @@ public final class MirrorSync {
         this.diskSync =
                 new DiskSyncJobs(
                         settings,
-                        manifest,
+                        replica,
                         qmp,
-                        mirrorEpoch,
+                        member.state().peer(),
                         diskIndexes,
                         diskIndex -> PairQemuArguments.initialSyncNodeName(diskIndex, mirrorEpoch),
                         (diskIndex, node) ->

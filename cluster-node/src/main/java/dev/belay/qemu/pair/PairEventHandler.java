@@ -3,8 +3,10 @@ package dev.belay.qemu.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
+import dev.belay.qemu.mirror.CopyPair;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.PairListener;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import java.time.Duration;
@@ -97,6 +99,11 @@ public final class PairEventHandler implements PairListener {
                         member.replica().replicaId(),
                         data.path("sectors-count"),
                         data.path("sector-num"));
+                member.repair()
+                        .onLocalReadError(
+                                PairQemuArguments.diskIndexOfLocalNode(blockNode),
+                                data.path("sector-num").asLong() * CopyPair.SECTOR_BYTES,
+                                data.path("sectors-count").asLong() * CopyPair.SECTOR_BYTES);
             }
             // In lockstep, a failed read cannot fall back to the peer's copy.
             localDiskFailed |=
@@ -182,6 +189,12 @@ public final class PairEventHandler implements PairListener {
                     }
                 });
         return true;
+    }
+
+    /** This copy is about to leave the pair. Its resync then finds and rewrites the sector. */
+    @Override
+    public void onLockstepReadError(String disk) {
+        member.replica().changes().markSuspect("a read of disk '%s' failed".formatted(disk));
     }
 
     @Override

@@ -11,6 +11,7 @@ import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.CheckpointTracker;
 import dev.belay.qemu.lockstep.RelayProcess;
+import dev.belay.qemu.mirror.CopyPair;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
@@ -70,6 +71,8 @@ public final class PairMember {
     private final GuestDelayMonitor delayMonitor;
     private final PairVouching vouching;
     private final SyncPointRecorder syncPoints;
+    private final QemuSettings settings;
+    private final CopyRepair repair;
     private final PeerLossHandler peerLossHandler;
     private final PairEventHandler eventHandler;
     private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
@@ -92,7 +95,10 @@ public final class PairMember {
             DiskCopyFiles diskCopies,
             PacketFilter packetFilter,
             Consumer<ReplicaEvent> listener,
+            CopyRepair.WorkQueue workQueue,
             PairState state) {
+        this.settings = settings;
+        this.repair = new CopyRepair(settings, this, diskCopies, workQueue);
         this.replica = replica;
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.diskCopies = diskCopies;
@@ -161,6 +167,24 @@ public final class PairMember {
                 address.isMirror()
                         ? QemuCommand.exportName(replica.spec(), diskIndex, state.peer().epoch())
                         : PairQemuArguments.secondaryExportName(diskIndex));
+    }
+
+    CopyPair copyPair(int diskIndex) {
+        return new CopyPair(
+                settings,
+                replica.manifest(),
+                state.peer().epoch(),
+                state.secondaryAddress(),
+                diskIndex);
+    }
+
+    public CopyRepair repair() {
+        return repair;
+    }
+
+    /** Disconnects the mirror, so that the guest's writes wait until its copy is outdated. */
+    void dropMirror(String reason) {
+        monitor.onMirrorLost(reason);
     }
 
     public CheckpointTracker checkpoints() {

@@ -264,7 +264,7 @@ final class PairMonitor {
      * Reports the loss and disconnects the mirror. Pending writes then fail, which pauses the
      * guest.
      */
-    private void onMirrorLost(String reason) {
+    void onMirrorLost(String reason) {
         member.peerLossHandler().onPeerLost(reason);
         try {
             member.qmp()

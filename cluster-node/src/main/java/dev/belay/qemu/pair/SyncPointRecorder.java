@@ -9,6 +9,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.PeerChangeMaps;
 import dev.belay.qemu.replica.ChangeTracker;
 import java.io.IOException;
+import java.io.SyncFailedException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -59,7 +60,7 @@ final class SyncPointRecorder {
     }
 
     private boolean areCopiesEqual() {
-        return member.writesToBothCopies() && !DiskVerification.hasDifferences(member);
+        return member.writesToBothCopies() && !UnrecordedDifferences.exist(member);
     }
 
     private void tryRecord(boolean isFastRound) {
@@ -148,7 +149,12 @@ final class SyncPointRecorder {
 
     private boolean tryFlushBothCopies(List<Candidate> candidates) throws IOException {
         for (var candidate : candidates) {
-            candidate.map.flushDisk();
+            try {
+                candidate.map.flushDisk();
+            } catch (SyncFailedException e) {
+                member.replica().changes().markSuspect("a flush of its disks failed");
+                throw e;
+            }
             if (!RollingBitmaps.tryFlushPeerDisk(member, candidate.diskIndex)) {
                 return false;
             }

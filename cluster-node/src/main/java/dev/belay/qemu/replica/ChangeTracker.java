@@ -1,11 +1,13 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.decision.DiskRange;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.ProcessId;
 import dev.belay.os.Threads;
 import dev.belay.qemu.disk.ChangeMap;
 import dev.belay.qemu.disk.ChangeMapSelfTest;
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -112,6 +114,29 @@ public final class ChangeTracker {
         }
     }
 
+    /** Makes the next resync and the next backup read these ranges. */
+    public void markChanged(QemuSettings settings, List<DiskRange> ranges) throws IOException {
+        for (var entry : mapsOf(settings, replica.spec()).entrySet()) {
+            var disk = replica.spec().disks().get(entry.getKey()).name();
+            var ofDisk = ranges.stream().filter(range -> range.disk().equals(disk)).toList();
+            if (!ofDisk.isEmpty()) {
+                var map = entry.getValue();
+                map.markChanged(ChunkSet.covering(Files.size(map.diskFile()), ofDisk));
+            }
+        }
+    }
+
+    /**
+     * Records that the disks' contents are uncertain, so that the next sync compares them in full.
+     * Returns immediately.
+     */
+    public void markSuspect(String reason) {
+        replica.copy().markSuspect(reason);
+        Threads.daemon("changes-" + replica.replicaId().vm())
+                .start(() ->
+                        openMaps.forEach(map -> resetAfterFailure(map, new IOException(reason))));
+    }
+
     /** Takes over the maps that an earlier node process opened. Returns immediately. */
     public void reattach(QemuSettings settings) {
         startAging(settings);
@@ -160,6 +185,7 @@ public final class ChangeTracker {
      * immediately.
      */
     public void onSyncCompleted() {
+        replica.copy().onSyncCompleted();
         Threads.daemon("changes-" + replica.replicaId().vm())
                 .start(() -> forEachMap(ChangeMap::cool));
     }

@@ -180,6 +180,7 @@ final class GuestEventHandler {
                 reason);
         var listener = pairListener.get();
         if (listener != null && listener.isInLockstep()) {
+            listener.onLockstepReadError(diskName(diskIndex));
             // The lockstep peer did not see this error, so the two guests have diverged.
             reportDiskFailure(diskIndex, reason);
         }
@@ -234,7 +235,7 @@ final class GuestEventHandler {
                 : QemuCommand.topNodeName(diskIndex);
     }
 
-    private void reportDiskFailure(int diskIndex, String reason) {
+    void reportDiskFailure(int diskIndex, String reason) {
         var name = diskName(diskIndex);
         if (guestStarted && failedDisks.add(name)) {
             eventSink.accept(new ReplicaEvent.DiskFailed(manifest.replicaId(), name, reason));

@@ -22,6 +22,9 @@ public interface PairListener {
      */
     boolean tryHandleMissedIoError();
 
+    /** Handles a read error that reached the guest, because lockstep cannot read from the peer. */
+    default void onLockstepReadError(String disk) {}
+
     /** Returns true if both replicas run the guest at the same time (QEMU COLO). */
     boolean isInLockstep();
 

@@ -73,6 +73,7 @@ public final class Replica {
     private final LeaseExemption leaseExemption = new LeaseExemption(this);
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final ChangeTracker changes = new ChangeTracker(this);
+    private final CopyWatcher copy;
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final Object networkLock = new Object();
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
@@ -111,6 +112,7 @@ public final class Replica {
                         guestEvents::tryHandleIoErrorPause);
         this.suspendHandler = new GuestSuspendHandler(manifest.replicaId(), this::qmp);
         this.files = files;
+        this.copy = new CopyWatcher(this, observer);
         this.cleaner = cleaner;
         this.watchdogs = new ReplicaWatchdogs(this);
         this.exitMonitor = new ReplicaExitMonitor(this, cleaner, guestEvents, observer);
@@ -185,6 +187,29 @@ public final class Replica {
 
     public ChangeTracker changes() {
         return changes;
+    }
+
+    public CopyWatcher copy() {
+        return copy;
+    }
+
+    /** Stamps the disk copy and seals its change maps. All processes must have exited. */
+    public void closeDisks() {
+        var began = TimeMark.now();
+        copy.beginClosing();
+        changes.close();
+        copy.awaitClosed(began);
+    }
+
+    /** Leaves the disk copy as after a crash, because a writer may still be running. */
+    public void releaseDisks() {
+        copy.stop();
+        changes.stop();
+    }
+
+    /** Reports a failed local disk that QEMU has not noticed. */
+    public void reportDiskFailure(int diskIndex, String reason) {
+        guestEvents.reportDiskFailure(diskIndex, reason);
     }
 
     public TpmSaver tpmSaver() {
@@ -303,7 +328,7 @@ public final class Replica {
         var daemon = manifest.storage();
         saveManifest(manifest.withoutStorage());
         connections.closeStorage();
-        changes.stop();
+        releaseDisks();
         daemon.ifPresent(process -> process.program().kill());
     }
 

@@ -172,7 +172,7 @@ final class ReplicaExitMonitor {
                                 replica.replicaId(),
                                 leaseExpired ? Cause.LEASE : Cause.DIED,
                                 replica.manifest().mainProcessName() + ": " + reason));
-        replica.changes().close();
+        replica.closeDisks();
         try {
             replica.awaitPairClosed();
             cleaner.removeResourcesExceptTaps(replica.manifest());

@@ -74,8 +74,14 @@ public final class UnflushedOverlays {
                                                                 "command-line",
                                                                 "qemu-io " + name + " flush"))),
                         Stream.of(new PairQmp.Command("blockdev-reopen", arguments))));
-        for (var file : overlays.values()) {
-            DurableFile.force(file, StandardOpenOption.WRITE);
+        try {
+            for (var file : overlays.values()) {
+                DurableFile.force(file, StandardOpenOption.WRITE);
+            }
+        } catch (IOException e) {
+            // Linux reports lost writes only once, so a successful retry proves nothing.
+            replica.changes().markSuspect("its latest writes could not be flushed at a takeover");
+            throw e;
         }
         Files.deleteIfExists(replica.files().unflushedMarker());
     }

@@ -135,6 +135,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("differs." + peerEpoch);
     }
 
+    /** Returns the file that exists while the guest is paused for a repair of its disks. */
+    public Path repairMarker() {
+        return dir.resolve("repairing");
+    }
+
     /** Returns the file that records how many times the primary has flushed the peer's disks. */
     public Path flushCountFile(Epoch peerEpoch) {
         return dir.resolve("flushes." + peerEpoch);

@@ -9,6 +9,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.DiskCopyStatus;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,16 +28,20 @@ class IntactDisksTest {
     @SuppressWarnings("NullAway.Init")
     private DiskCopyFiles copies;
 
+    @SuppressWarnings("NullAway.Init")
+    private QemuSettings settings;
+
     @BeforeEach
     void createCopy(@TempDir Path dir) throws IOException {
-        copies = new DiskCopyFiles(FormerVmDisksTest.settings(dir));
+        settings = FormerVmDisksTest.settings(dir);
+        copies = new DiskCopyFiles(settings);
         copies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
         assertThat(status()).as("a copy that no guest has used").isEqualTo(DiskCopyStatus.MISSING);
         copies.markInUse(VM);
     }
 
     private DiskCopyStatus status() {
-        return DiskCopyInspection.inspect(copies.paths(), VM, DiskHistory.HAS_RUN);
+        return DiskCopyInspection.inspect(settings, VM, DiskHistory.HAS_RUN);
     }
 
     private void prepareSync(VmSpec spec, int epoch) throws IOException {
@@ -81,9 +86,7 @@ class IntactDisksTest {
 
     @Test
     void ignoresCopyFromBeforeRevert() {
-        assertThat(
-                        DiskCopyInspection.inspect(
-                                copies.paths(), VM, new DiskHistory(new Epoch(1), true)))
+        assertThat(DiskCopyInspection.inspect(settings, VM, new DiskHistory(new Epoch(1), true)))
                 .isEqualTo(DiskCopyStatus.MISSING);
     }
 }

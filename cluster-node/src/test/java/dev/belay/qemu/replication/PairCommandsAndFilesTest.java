@@ -82,7 +82,8 @@ class PairCommandsAndFilesTest {
                 QemuSettings.DEFAULT_TIMEOUT,
                 PairSettings.DEFAULT,
                 ConfinementSettings.DEFAULT,
-                StorageSettings.DEFAULT);
+                StorageSettings.DEFAULT,
+                Optional.empty());
     }
 
     private static VmSpec spec(DiskSpec... disks) {

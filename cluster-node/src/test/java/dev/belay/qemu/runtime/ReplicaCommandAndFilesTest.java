@@ -76,7 +76,8 @@ class ReplicaCommandAndFilesTest {
                     QemuSettings.DEFAULT_TIMEOUT,
                     PairSettings.DEFAULT,
                     ConfinementSettings.DEFAULT,
-                    StorageSettings.DEFAULT);
+                    StorageSettings.DEFAULT,
+                    Optional.empty());
 
     private static VmSpec vmSpec(Optional<KernelBoot> kernelBoot) {
         return VmSpec.of(REPLICA_ID.vm(), 512)

@@ -12,6 +12,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.persistence.kryo.KryoTypes.Registry;
+import dev.belay.replica.ComparisonRequest;
 
 /** Registers the Kryo types for checks of disk copies, with the class IDs 1130 to 1159. */
 final class CopyHealthTypes {
@@ -32,6 +33,7 @@ final class CopyHealthTypes {
         registry.nested(1141, VmInput.CopyMustBeKept.class, since(5));
         registry.nested(1142, VmInput.CopiesCompared.class, since(5));
         registry.nested(1143, VmInput.CopyIncident.class, since(5));
+        registry.nested(1148, ComparisonRequest.class, since(5));
         registry.persisted(1144, "vm.CopyChecked/1", VmEvent.CopyChecked.class, since(5));
         registry.persisted(1145, "vm.CopyKept/1", VmEvent.CopyKept.class, since(5));
         registry.persisted(1146, "vm.CopiesCompared/1", VmEvent.CopiesCompared.class, since(5));

@@ -1,0 +1,290 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyVerdict;
+import dev.belay.model.PairAddress;
+import dev.belay.model.ReplicaId;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.ChunkSet;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.IntactDisks;
+import dev.belay.qemu.disk.NbdClient;
+import dev.belay.qemu.disk.SavedSectors;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.mirror.CopyPair.Side;
+import dev.belay.qemu.replica.ChangeTracker;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * Keeps one sync from destroying what only its target still has (safety rule 47). It runs on the
+ * primary, before the first write to the target. All methods block.
+ */
+final class SyncGuard {
+    /** More than this is a failing drive, which a few rewrites do not repair. */
+    private static final int MAX_UNREADABLE_CHUNKS = 64;
+
+    private final QemuSettings settings;
+    private final Replica replica;
+    private final PairQmp qmp;
+    private final ReplicaId peer;
+    private final PairAddress peerAddress;
+    private final Runnable throwIfAborted;
+    private final boolean isActive;
+    private final CopyCheck source;
+    private final IntactDisks.Offer target;
+
+    SyncGuard(
+            QemuSettings settings,
+            Replica replica,
+            PairQmp qmp,
+            ReplicaId peer,
+            PairAddress peerAddress,
+            boolean copiesDisks,
+            Runnable throwIfAborted)
+            throws IOException {
+        this.settings = settings;
+        this.replica = replica;
+        this.qmp = qmp;
+        this.peer = peer;
+        this.peerAddress = peerAddress;
+        this.throwIfAborted = throwIfAborted;
+        // A guest that runs on its mirror's disks must not wait for the failed local ones.
+        this.isActive = copiesDisks && replica.spec().isMirrored();
+        this.source = isActive ? replica.copy().onSyncBeginning() : CopyCheck.sound(0);
+        if (source.verdict() == CopyVerdict.DAMAGED) {
+            replica.copy().requireFilesInPlace();
+        }
+        this.target = isActive ? IntactDisks.readOn(peerAddress) : IntactDisks.Offer.NONE;
+    }
+
+    /** Checksums read the disks by their paths, which QEMU's open files may no longer have. */
+    boolean canReadSourceFiles() {
+        return !source.verdict().isLost();
+    }
+
+    /** Returns whether QEMU's record of the missed writes is not enough. */
+    boolean needsComparison() {
+        return target.savesOverwritten() || needsFullComparison();
+    }
+
+    boolean needsFullComparison() {
+        return source.verdict() == CopyVerdict.SUSPECT && !target.disks().isEmpty();
+    }
+
+    void requireSourceNotRolledBack(PeerChangeMaps.Selection selection) {
+        if (selection.isSourceRolledBack()
+                && !target.disks().isEmpty()
+                && replica.copy().isTracked()) {
+            throw keepTarget(
+                    "the change maps show that the copy in use was put back to an older state");
+        }
+    }
+
+    /**
+     * Returns only if the sync may now overwrite the target.
+     *
+     * @param compared the comparison that the sync has made for itself, if any
+     */
+    void review(
+            Optional<PeerChecksumClient.Differences> compared,
+            Supplier<PeerChangeMaps.Selection> selector,
+            SyncProgressTracker progress)
+            throws IOException {
+        if (compared.isEmpty() && !needsComparison()) {
+            requireSameVerdict();
+            return;
+        }
+        var differences = compared.isPresent() ? compared.get() : compare(selector.get(), progress);
+        requireSameVerdict();
+        if (needsFullComparison()) {
+            requireExplained(differences);
+        }
+        rewriteUnreadableSectors(differences.unreadable(), selector);
+        if (needsComparison()) {
+            saveOverwritten(differences.chunks(), progress);
+        }
+    }
+
+    /** A file that was swapped meanwhile may have been hashed in place of the open one. */
+    private void requireSameVerdict() throws IOException {
+        if (isActive && canReadSourceFiles()) {
+            replica.copy().requireFilesInPlace();
+        }
+    }
+
+    private PeerChecksumClient.Differences compare(
+            PeerChangeMaps.Selection selection, SyncProgressTracker progress) throws IOException {
+        var client = new PeerChecksumClient(settings, replica.manifest(), peerAddress);
+        try {
+            if (!canReadSourceFiles()) {
+                throw keepTarget("it cannot be compared with a file that is no longer in place");
+            }
+            client.requestChecksums(selection.chunks());
+        } catch (NbdClient.UnknownExportException | PeerChecksumClient.SizeMismatchException _) {
+            throw keepTarget("the two could not be compared");
+        }
+        return client.findDifferences(progress, 50, throwIfAborted);
+    }
+
+    /** A suspect copy's map began with the suspicion, so its marks are the guest's own writes. */
+    private void requireExplained(PeerChecksumClient.Differences differences) {
+        ChangeTracker.mapsOf(settings, replica.spec())
+                .forEach((diskIndex, map) -> {
+                    var disk = replica.spec().disks().get(diskIndex).name();
+                    var unexplained = chunksOf(differences.chunks(), diskIndex);
+                    unexplained.andNot(chunksOf(differences.unreadable(), diskIndex));
+                    unexplained.andNot(map.markedChunks());
+                    if (target.disks().contains(disk) && !unexplained.isEmpty()) {
+                        throw keepTarget(
+                                "that copy is suspect (%s), and disk '%s' differs where the guest has not written since"
+                                        .formatted(source.reason(), disk));
+                    }
+                });
+    }
+
+    private static BitSet chunksOf(Map<Integer, ChunkSet> chunksByDisk, int diskIndex) {
+        var chunks = chunksByDisk.get(diskIndex);
+        return chunks == null ? new BitSet() : chunks.toBitSet();
+    }
+
+    private HypervisorException keepTarget(String reason) {
+        replica.copy().reportMustBeKept(peer, reason);
+        return new HypervisorException(
+                "the copy on %s is set aside first, because it may be better than the one in use: %s"
+                        .formatted(peer.server(), reason),
+                true);
+    }
+
+    /** QEMU's copy would fail on them, and only after it has made the target unusable. */
+    private void rewriteUnreadableSectors(
+            Map<Integer, ChunkSet> unreadable, Supplier<PeerChangeMaps.Selection> selector)
+            throws IOException {
+        int count =
+                unreadable.values().stream()
+                        .mapToInt(chunks -> chunks.toBitSet().cardinality())
+                        .sum();
+        if (count > MAX_UNREADABLE_CHUNKS) {
+            throw new HypervisorException(
+                    "the VM's own copy is unreadable in %d places. Check the server's drive"
+                            .formatted(count),
+                    false);
+        }
+        for (var entry : unreadable.entrySet()) {
+            try (var copies = copyPair(entry.getKey())) {
+                for (var range : copies.pieces(entry.getValue())) {
+                    throwIfAborted.run();
+                    var piece = copies.read(range);
+                    if (!piece.local().unreadable().isEmpty()) {
+                        rewriteFromTarget(copies, piece, selector);
+                    }
+                }
+            }
+        }
+    }
+
+    private void rewriteFromTarget(
+            CopyPair copies, CopyPair.Piece piece, Supplier<PeerChangeMaps.Selection> selector)
+            throws IOException {
+        var ranges = piece.rangesOf(piece.local().unreadable());
+        var first = ranges.getFirst();
+        Await.Step requireTargetCurrent =
+                () -> {
+                    if (!piece.unreadableOnBoth().isEmpty()
+                            || !isUnchangedSinceLastSync(copies, piece, selector.get())) {
+                        throw new HypervisorException(
+                                "%1$d bytes of disk '%2$s' at offset %3$d are unreadable on %4$s, and %5$s has no copy that is known to be current. Restore a backup, or give up these bytes by running this on %4$s: dd if=/dev/zero of=%6$s bs=%1$d count=1 seek=%3$d oflag=seek_bytes,direct conv=notrunc"
+                                        .formatted(
+                                                first.length(),
+                                                first.disk(),
+                                                first.offset(),
+                                                replica.replicaId().server(),
+                                                peer.server(),
+                                                new DiskFiles(settings)
+                                                        .file(
+                                                                peer.vm(),
+                                                                replica.spec()
+                                                                        .disks()
+                                                                        .get(copies.diskIndex()),
+                                                                peer.epoch())),
+                                false);
+                    }
+                };
+        requireTargetCurrent.run();
+        // The guest writes only to its own copy, so it may have replaced the sector meanwhile.
+        new SectorRewriter(replica, qmp, () -> {})
+                .rewrite(copies, Side.LOCAL, ranges, requireTargetCurrent);
+        replica.copy()
+                .reportIncident(
+                        replica.replicaId().server(),
+                        SectorRewriter.describeUnreadable(ranges, peer.server()));
+    }
+
+    /** Without a sync point, only the surrounding data can show that. */
+    private boolean isUnchangedSinceLastSync(
+            CopyPair copies, CopyPair.Piece piece, PeerChangeMaps.Selection selection) {
+        var changed = selection.sourceChanges().get(copies.diskIndex());
+        if (changed != null) {
+            return !changed.contains(piece.range().offset());
+        }
+        var map = ChangeTracker.mapsOf(settings, replica.spec()).get(copies.diskIndex());
+        return target.disks().contains(copies.diskName())
+                && piece.local().differences(piece.peer()).isEmpty()
+                && map != null
+                && !map.mayHaveChangedSinceOpened(piece.range().offset());
+    }
+
+    private void saveOverwritten(Map<Integer, ChunkSet> chunksByDisk, SyncProgressTracker progress)
+            throws IOException {
+        var saved = new SavedSectors(settings, replica.replicaId(), peer.server());
+        try {
+            for (var entry : chunksByDisk.entrySet()) {
+                save(entry.getKey(), entry.getValue(), saved, progress);
+            }
+            saved.flush();
+            // A retry must not save everything again.
+            IntactDisks.eraseOn(peerAddress);
+        } catch (IOException | RuntimeException e) {
+            saved.discard();
+            throw e;
+        }
+        saved.describe().ifPresent(text -> replica.copy().reportIncident(peer.server(), text));
+    }
+
+    private void save(
+            int diskIndex, ChunkSet chunks, SavedSectors saved, SyncProgressTracker progress)
+            throws IOException {
+        long totalBytes = chunks.bytes();
+        long doneBytes = 0;
+        try (var copies = copyPair(diskIndex)) {
+            if (!target.disks().isEmpty() && !target.disks().contains(copies.diskName())) {
+                return;
+            }
+            for (var range : copies.pieces(chunks)) {
+                throwIfAborted.run();
+                var piece = copies.read(range);
+                for (var part : piece.rangesOf(piece.local().differences(piece.peer()))) {
+                    saved.add(part.disk(), part.offset(), piece.bytesOf(Side.PEER, part));
+                }
+                doneBytes += range.length();
+                progress.recordProgress(doneBytes, totalBytes - doneBytes);
+            }
+        }
+        // A backup may hold the target's version, so the next one must read these chunks again.
+        var map = ChangeTracker.mapsOf(settings, replica.spec()).get(diskIndex);
+        if (map != null) {
+            map.markChanged(chunks);
+        }
+    }
+
+    private CopyPair copyPair(int diskIndex) {
+        return new CopyPair(settings, replica.manifest(), peer.epoch(), peerAddress, diskIndex);
+    }
+}
