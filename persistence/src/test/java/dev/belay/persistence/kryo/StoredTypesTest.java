@@ -3,9 +3,14 @@ package dev.belay.persistence.kryo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyComparison;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
+import dev.belay.decision.DiskPosition;
+import dev.belay.decision.DiskRange;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
@@ -312,6 +317,7 @@ class StoredTypesTest {
         samples.putAll(backupSamples());
         samples.putAll(vmEventSamples());
         samples.putAll(replicationEventSamples());
+        samples.putAll(copyHealthSamples());
         samples.putAll(vmStateSamples());
         return samples;
     }
@@ -768,6 +774,30 @@ class StoredTypesTest {
                         "vm.DisksInherited/2",
                         new VmEvent.DisksInherited(TIMESTAMP, ORPHANED_DISKS, Optional.of(WEB))),
                 Map.entry("vm.VmDeleted/1", new VmEvent.VmDeleted(TIMESTAMP, new Epoch(7))));
+    }
+
+    private static Map<String, Object> copyHealthSamples() {
+        var comparison =
+                new CopyComparison(
+                        new DiskPosition("data", 1L << 40),
+                        Optional.of(new DiskPosition("logs", 4096)),
+                        List.of(new DiskRange("data", 1L << 41, 512)),
+                        512,
+                        Optional.of(BRAVO),
+                        false);
+        return Map.of(
+                "vm.CopyChecked/1",
+                        new VmEvent.CopyChecked(
+                                TIMESTAMP,
+                                PRIMARY_REPLICA_ID,
+                                17,
+                                new CopyCheck(5, CopyVerdict.DAMAGED, "disk 'data' is missing")),
+                "vm.CopyKept/1", new VmEvent.CopyKept(TIMESTAMP, BRAVO),
+                "vm.CopiesCompared/1",
+                        new VmEvent.CopiesCompared(TIMESTAMP, ALPHA, BRAVO, comparison),
+                "vm.CopyIncidentRecorded/1",
+                        new VmEvent.CopyIncidentRecorded(
+                                TIMESTAMP, 17, BRAVO, "The copy was set aside."));
     }
 
     private static Map<String, Object> replicationEventSamples() {
