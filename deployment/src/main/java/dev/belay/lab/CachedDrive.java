@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -17,8 +18,13 @@ import java.util.Optional;
  *
  * @param backingImage the image file of the backing file system
  * @param mountPoint where the drive's own file system is mounted
+ * @param supportsBadSectors whether the backing file system is that of {@link BadSectors}
  */
-record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
+record CachedDrive(
+        Path backingImage, Path backingMountPoint, Path mountPoint, boolean supportsBadSectors) {
+    /** Leaves space for two drive images, because awaitDetachOrReplaceImage may make a copy. */
+    private static final long BACKING_BYTES = 160L << 30;
+
     /** The lowest e2fsck exit code that indicates remaining errors. */
     private static final int FSCK_UNCORRECTED = 4;
 
@@ -26,6 +32,10 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
 
     private Path driveImage() {
         return backingMountPoint.resolve("disk.img");
+    }
+
+    private BadSectors badSectors() {
+        return new BadSectors(backingImage, backingMountPoint, BACKING_BYTES);
     }
 
     /**
@@ -36,8 +46,11 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     void create(Optional<Path> initialImage) throws IOException {
         Files.createDirectories(backingMountPoint);
         Files.createDirectories(mountPoint);
-        // Leave space for two drive images, because awaitDetachOrReplaceImage may make a copy.
-        format(backingImage, "160G");
+        if (supportsBadSectors) {
+            badSectors().format();
+        } else {
+            format(backingImage, Long.toString(BACKING_BYTES));
+        }
         mountBackingFileSystem();
         initialImage.ifPresentOrElse(
                 image -> Shell.run("mv", image.toString(), driveImage().toString()),
@@ -67,30 +80,28 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     }
 
     /**
-     * Mounts without barriers. Power cuts are only simulated, so flushes need not reach the host's
-     * disk.
+     * Mounts ext4 without barriers. Power cuts are only simulated, so flushes need not reach the
+     * host's disk. XFS has no such option.
      */
     private void mountBackingFileSystem() {
-        Shell.run(
-                "mount",
-                "-o",
-                "loop,discard,nobarrier,noinit_itable",
-                backingImage.toString(),
-                backingMountPoint.toString());
+        if (supportsBadSectors) {
+            badSectors().mount();
+        } else {
+            Shell.run(
+                    "mount",
+                    "-o",
+                    "loop,discard,nobarrier,noinit_itable",
+                    backingImage.toString(),
+                    backingMountPoint.toString());
+        }
         // Direct I/O avoids double caching. Ignore failures, because not every file system supports
         // it.
-        Shell.tryRun(
-                "",
-                "losetup",
-                "--direct-io=on",
-                Shell.run(
-                                "findmnt",
-                                "-n",
-                                "-o",
-                                "SOURCE",
-                                "--mountpoint",
-                                backingMountPoint.toString())
-                        .strip());
+        Shell.tryRun("", "losetup", "--direct-io=on", deviceAt(backingMountPoint));
+    }
+
+    static String deviceAt(Path directory) {
+        return Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", directory.toString())
+                .strip();
     }
 
     private void mountDrive() {
@@ -110,6 +121,22 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
         awaitDetachOrReplaceImage(backingImage, DETACH_TIMEOUT);
         mountBackingFileSystem();
         mountDrive();
+    }
+
+    /** Inverts the bytes that the extents occupy, without the knowledge of their file system. */
+    void corrupt(List<FileExtent> extents) throws IOException {
+        for (var extent : extents) {
+            FileBytes.invert(driveImage(), extent.deviceOffset(), Math.toIntExact(extent.length()));
+        }
+    }
+
+    /** Fails all reads of the extents, which must be whole blocks, until they are rewritten. */
+    void makeUnreadable(List<FileExtent> extents) throws IOException {
+        if (!supportsBadSectors) {
+            throw new LabException(
+                    "the drives in this lab cannot have unreadable sectors; start the lab with `belay lab up --bad-sectors`");
+        }
+        badSectors().insertInto(driveImage(), extents);
     }
 
     void repair() {
@@ -139,7 +166,8 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
                 timeout,
                 20,
                 () -> Shell.run("losetup", "--associated", file.toString()).isBlank())) {
-            Shell.run("cp", "--sparse=always", file.toString(), file + ".new");
+            // A clone keeps unreadable sectors, on which a plain copy would fail.
+            Shell.run("cp", "--reflink=auto", "--sparse=always", file.toString(), file + ".new");
             Shell.run("mv", file + ".new", file.toString());
         }
     }

@@ -437,6 +437,16 @@ public final class Lab implements AutoCloseable {
         return new ComponentFaultInjector(handle).repair(node, List.of(components));
     }
 
+    /** Returns a server's copy of a {@link TestVm}'s mirrored disk, to damage or inspect it. */
+    public DiskCopy diskCopy(String server, String vm) {
+        return diskCopy(server, vm, DiskCopy.DEFAULT_DISK);
+    }
+
+    /** Returns a server's copy of any mirrored disk, to damage or inspect it. */
+    public DiskCopy diskCopy(String server, String vm, String disk) {
+        return new DiskCopy(handle, server, vm, disk, disksDirectory(server));
+    }
+
     /** Repairs all of a node's components and links, and undoes {@link #pauseNodeProcess}. */
     public void repairNode(String node) {
         faults().repairNode(node);

@@ -35,6 +35,7 @@ import picocli.CommandLine.Spec;
             FaultCommands.ShiftClock.class,
             ComponentCommands.Fail.class,
             ComponentCommands.Repair.class,
+            DamageCommand.class,
             LifecycleCommands.Start.class,
             LabVmCommand.class,
             LifecycleCommands.Logs.class,

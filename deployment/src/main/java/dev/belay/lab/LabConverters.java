@@ -14,12 +14,14 @@ import picocli.CommandLine.TypeConversionException;
 /** Parses the argument values of {@code belay lab}, such as lowercase enum names and durations. */
 final class LabConverters {
     private static final Pattern DURATION_PATTERN = Pattern.compile("([+-]?)(\\d{1,9})(ms|s|m|h)");
+    private static final Pattern BYTE_COUNT_PATTERN =
+            Pattern.compile("(\\d{1,15})|(\\d{1,9})([KMG])");
 
     private LabConverters() {}
 
     static <E extends Enum<E>> E parseEnum(Class<E> type, String text) {
         for (var value : type.getEnumConstants()) {
-            if (value.name().equalsIgnoreCase(text)) {
+            if (label(value).equalsIgnoreCase(text)) {
                 return value;
             }
         }
@@ -28,8 +30,12 @@ final class LabConverters {
                         + text
                         + "' is not one of "
                         + Arrays.stream(type.getEnumConstants())
-                                .map(value -> value.name().toLowerCase(Locale.ROOT))
+                                .map(LabConverters::label)
                                 .collect(joining(", ")));
+    }
+
+    private static String label(Enum<?> value) {
+        return value.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     static Duration parseDuration(String text) {
@@ -61,6 +67,28 @@ final class LabConverters {
                 throw new TypeConversionException("must be a positive integer, not '" + text + "'");
             }
             return Integer.valueOf(text);
+        }
+    }
+
+    static final class ByteCountConverter implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            var matcher = BYTE_COUNT_PATTERN.matcher(text.toUpperCase(Locale.ROOT));
+            if (!matcher.matches()) {
+                throw new TypeConversionException(
+                        "'" + text + "' is not a number of bytes, such as 512, 4K, 8M or 1G");
+            }
+            return matcher.group(1) != null
+                    ? Long.parseLong(text)
+                    : Long.parseLong(matcher.group(2))
+                            << (10 * (1 + "KMG".indexOf(matcher.group(3))));
+        }
+    }
+
+    static final class DiskDamageConverter implements ITypeConverter<DiskDamage> {
+        @Override
+        public DiskDamage convert(String text) {
+            return parseEnum(DiskDamage.class, text);
         }
     }
 

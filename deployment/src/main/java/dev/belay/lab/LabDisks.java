@@ -42,7 +42,18 @@ record LabDisks(Path labDirectory) {
         return new CachedDrive(
                 labDirectory.resolve(server).resolve("drive.img"),
                 mountRoot().resolve("." + server),
-                mountPoint(server));
+                mountPoint(server),
+                Files.exists(badSectorsMarker()));
+    }
+
+    private Path badSectorsMarker() {
+        return labDirectory.resolve("bad-sectors");
+    }
+
+    /** Lets the drives have unreadable sectors. Must be called before any disk is attached. */
+    void enableBadSectors() {
+        BadSectors.requireTools();
+        write(badSectorsMarker(), "");
     }
 
     private Path attachFailureMarker() {
@@ -197,7 +208,7 @@ record LabDisks(Path labDirectory) {
     /** Triggers an ext4 error, which makes the kernel remount the file system read-only. */
     void makeReadOnly(String server) {
         var directory = mountPoint(server).toString();
-        var device = Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", directory).strip();
+        var device = CachedDrive.deviceAt(mountPoint(server));
         Shell.run("mount", "-o", "remount,errors=remount-ro", directory);
         write(
                 Path.of("/sys/fs/ext4")

@@ -106,6 +106,9 @@ final class LabLifecycle {
         if (options.isEncrypted()) {
             new LabTunnel(lab).configure(state);
         }
+        if (options.hasBadSectors()) {
+            lab.disks().enableBadSectors();
+        }
 
         for (var node : state.nodes()) {
             network.attachNode(node);

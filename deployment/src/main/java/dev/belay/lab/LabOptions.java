@@ -30,6 +30,7 @@ public final class LabOptions {
     private String settings = "";
     private FenceBehavior fenceBehavior = FenceBehavior.OFF;
     private boolean hasFakeClock;
+    private boolean hasBadSectors;
     private boolean encrypted;
     private boolean hasSecondLink;
     private boolean formsClusterByJoining;
@@ -127,6 +128,14 @@ public final class LabOptions {
         return with(copy -> copy.hasFakeClock = enabled);
     }
 
+    /**
+     * Builds the servers' drives so that {@link DiskCopy#makeUnreadable} works. This requires
+     * xfsprogs, and makes flushes slower.
+     */
+    public LabOptions withBadSectors(boolean enabled) {
+        return with(copy -> copy.hasBadSectors = enabled);
+    }
+
     /** Sets the number of cluster networks, each with its own switch. */
     public LabOptions withLinks(int count) {
         if (count < 1 || count > 2) {
@@ -173,6 +182,7 @@ public final class LabOptions {
         copy.settings = settings;
         copy.fenceBehavior = fenceBehavior;
         copy.hasFakeClock = hasFakeClock;
+        copy.hasBadSectors = hasBadSectors;
         copy.encrypted = encrypted;
         copy.hasSecondLink = hasSecondLink;
         copy.formsClusterByJoining = formsClusterByJoining;
@@ -239,6 +249,10 @@ public final class LabOptions {
 
     boolean hasFakeClock() {
         return hasFakeClock;
+    }
+
+    boolean hasBadSectors() {
+        return hasBadSectors;
     }
 
     boolean hasSecondLink() {

@@ -60,6 +60,12 @@ final class LifecycleCommands {
                 description = "Give each node its own wall clock, for `belay lab clock`.")
         private boolean fakeClock;
 
+        @Option(
+                names = "--bad-sectors",
+                description =
+                        "Build drives that can have unreadable sectors, for `belay lab damage`. Flushes are slower on them.")
+        private boolean badSectors;
+
         @Mixin private AccelOption accel = new AccelOption();
 
         @Option(names = "--encrypted", description = "Encrypt cluster traffic.")
@@ -94,6 +100,7 @@ final class LifecycleCommands {
                                     .withSettings(accel.configLine(common.progress))
                                     .withFenceAgents(fence)
                                     .withFakeClock(fakeClock)
+                                    .withBadSectors(badSectors)
                                     .withEncryption(encrypted)
                                     .withLinks(linkCount)
                                     .withReplaceExisting(replace)

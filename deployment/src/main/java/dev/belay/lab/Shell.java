@@ -49,8 +49,12 @@ final class Shell {
 
     /** Runs a command and returns its result, even if the exit code is not zero. */
     static Result tryRun(String input, String... args) {
+        return tryRunInto(new ByteArrayOutputStream(), input, args);
+    }
+
+    /** Like {@link #tryRun}, but also leaves the bytes of standard output in {@code out}. */
+    static Result tryRunInto(ByteArrayOutputStream out, String input, String... args) {
         try {
-            var out = new ByteArrayOutputStream();
             var tool = Tool.of(List.of(args)).withOutputReader(stream -> stream.transferTo(out));
             var runningTool = tool.withInput(input).start();
             if (!runningTool.process().waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {

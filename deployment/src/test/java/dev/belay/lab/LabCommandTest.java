@@ -45,6 +45,13 @@ class LabCommandTest {
         "fail alpha uplink --how hang, 'carrier, silent'",
         "fail alpha link --how slow, 'lossy, congested, distant'",
         "switch reboot, 'off, on'",
+        "damage alpha web, either --how MODE or --remember",
+        "damage alpha web --how delete --remember, either --how MODE or --remember",
+        "damage alpha web --how burn, 'truncate, roll-back, delete, corrupt, edit, unreadable'",
+        "damage alpha web --how corrupt --offset=-1, not a number of bytes",
+        "damage alpha web --how truncate --offset 4K, omit --offset",
+        "damage alpha web --how delete --length 1, omit --length",
+        "damage alpha web --how roll-back --disk data, omit --disk",
         "vm web --level best, 'restart, component or system'",
         "vm Web, 40 lowercase letters",
         "vm web --level system --disk shared, mirrored or none",
@@ -70,6 +77,12 @@ class LabCommandTest {
     void acceptsCommonOptionsAfterDoubleDash(String input, String expected) {
         assertThat(LabCommand.hoistCommonOptions(input.split(" ")))
                 .containsExactly(expected.split(" "));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 0", "512, 512", "4k, 4096", "8M, 8388608", "20G, 21474836480"})
+    void byteCountsHaveBinarySuffixes(String text, long expected) {
+        assertThat(new LabConverters.ByteCountConverter().convert(text)).isEqualTo(expected);
     }
 
     @Test
