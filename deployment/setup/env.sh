@@ -12,6 +12,7 @@
 #   need_nut     BELAY_NUT
 #   need_restic  (only installs a package)
 #   need_totp    (only installs a package)
+#   need_xfs     (only installs a package)
 #   need_backup  BELAY_SEAWEEDFS
 #   need_browser BELAY_AXE
 #   need_login   BELAY_SAMBA, BELAY_KEYCLOAK
@@ -74,9 +75,11 @@ need_restic() { need_packages restic; }
 
 need_totp() { need_packages oathtool; }
 
+need_xfs() { need_packages mkfs.xfs:xfsprogs; }
+
 need_backup() {
   need_restic
-  need_packages mkfs.xfs:xfsprogs
+  need_xfs
   BELAY_SEAWEEDFS=${BELAY_SEAWEEDFS:-$("$belay_deployment/setup/seaweedfs.sh")} || exit
   export BELAY_SEAWEEDFS
 }

@@ -325,6 +325,19 @@ class HistoryCheckerTest {
         }
 
         @Test
+        void everyLevelMustSurviveDamagedCopyUnlessVmIsStoppedForIt() {
+            var begin = "200 chaos begin id=1 on=alpha kind=";
+            for (var level : List.of("RESTART", "COMPONENT", "SYSTEM")) {
+                assertViolation(
+                        historyWithLostConnection(level, begin + "copy-own-delete about=db"),
+                        RULE,
+                        "copy-own-delete");
+                assertNoViolation(
+                        historyWithLostConnection(level, begin + "copy-stopped-delete vm=db"));
+            }
+        }
+
+        @Test
         void everyLevelMustSurviveFaultOnAnotherServer() {
             assertViolation(
                     historyWithLostConnection(
@@ -528,6 +541,52 @@ class HistoryCheckerTest {
                 .contains("power never hit a VM at level system");
         assertThat(checkRunEndingAt(3_600_000).inconclusiveReasons())
                 .noneMatch(reason -> reason.contains("never hit"));
+    }
+
+    @Test
+    void damageCountsOnlyForItsVmAndIsRequiredOnlyAtLevelsWithTwoCopies() {
+        var verdict =
+                HistoryChecker.check(
+                        parseHistory(
+                                """
+                                1000 api claim vm=web level=RESTART protection=PROTECTED on=alpha
+                                1000 api claim vm=db level=COMPONENT protection=PROTECTED on=alpha
+                                1000 api claim vm=twin level=SYSTEM protection=PROTECTED on=alpha
+                                2000 chaos begin id=1 kind=copy-own-delete on=alpha about=db
+                                2000 chaos begin id=2 kind=copy-second-delete on=bravo about=db
+                                2000 chaos begin id=3 kind=copy-second-delete on=bravo about=twin
+                                2000 chaos begin id=4 kind=copy-stopped-delete on=alpha vm=db
+                                2000 chaos begin id=5 kind=copy-stopped-edit on=alpha vm=db
+                                2000 chaos refused id=5
+                                3601000 chaos note\
+                                """));
+
+        assertThat(verdict.report().stream().map(line -> line.replaceAll(" +", " ")))
+                .contains(
+                        "copy-own-delete 0 1 0",
+                        "copy-second-delete 0 1 1",
+                        "copy-stopped-delete 0 1 0",
+                        "copy-stopped-edit 0 0 0");
+        assertThat(verdict.inconclusiveReasons())
+                .filteredOn(reason -> reason.contains("never hit"))
+                .containsExactly(
+                        "copy-own-delete never hit a VM at level system",
+                        "copy-stopped-edit never hit a VM at level component");
+    }
+
+    @Test
+    void damageMustBeNoticedAndRepaired() {
+        var history =
+                """
+                1000 chaos begin id=1 kind=copy-own-delete on=alpha about=db
+                61000 chaos %s vm=db text=the time ran out
+                62000 chaos off id=1\
+                """;
+
+        assertNoViolation(history.formatted("note"));
+        for (var event : List.of("unnoticed", "unrepaired")) {
+            assertViolation(history.formatted(event), "damage is noticed and repaired", "ran out");
+        }
     }
 
     private static HistoryChecker.Verdict checkRunEndingAt(int endMillis) {

@@ -29,7 +29,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         sortOptions = false,
         description =
-                "Inject random server, disk, network and process faults while clients use a cluster's VMs, then check the recorded history. Exits with status 1 if a VM ran twice or rebooted needlessly, an acknowledged write or a protected connection was lost, or protection was not restored in time. A run requires root.")
+                "Inject random server, disk, network and process faults while clients use a cluster's VMs, then check the recorded history. Exits with status 1 if a VM ran twice or rebooted needlessly, an acknowledged write or a protected connection was lost, or protection was not restored or a damaged disk copy not repaired in time. A run requires root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int MAX_VIOLATIONS_SHOWN = 20;
 

@@ -160,8 +160,9 @@ final class ChaosRun {
                 var schedule =
                         new FaultSchedule(
                                 plan.seed(),
-                                vmNames.size(),
-                                plan.selectFaults(cluster.supportedFaults()));
+                                vmNames,
+                                plan.selectFaults(cluster.supportedFaults()),
+                                cluster::appliesTo);
                 var deadlineNanos = System.nanoTime() + plan.duration().toNanos();
                 while (System.nanoTime() < deadlineNanos && !waiter.isStopped()) {
                     if (!roundRunner.run(schedule.next()) && !waiter.isStopped()) {

@@ -16,8 +16,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * The disk operations of a chaos run: snapshot, backup, revert and resize. Each throws {@link
- * LabException} if its request is rejected.
+ * The disk operations of a chaos run: snapshot, backup, revert, resize, verification and damage.
+ * Each throws {@link LabException} if its request is rejected.
  */
 final class DiskActions {
     private static final Duration TIMEOUT = Duration.ofSeconds(45);
@@ -88,6 +88,21 @@ final class DiskActions {
                     recordStage.accept("over");
                     revertingVms.remove(vm);
                 });
+    }
+
+    /**
+     * Damages the server's copy of the guest's disk, and returns the action that ends the fault.
+     */
+    TargetCluster.Action damageCopy(FaultKind kind, TargetCluster.Guest guest, String server) {
+        return new CopyDamageFault(lab, this, recorder, kind, guest, server).inject();
+    }
+
+    void verify(String vm, String query) {
+        postAndAwait(vm + "/verify" + query);
+    }
+
+    void replaceSpec(String vm, JsonNode spec) {
+        send("PUT", vm, spec.toString());
     }
 
     private JsonNode fetchVm(String vm) {

@@ -11,7 +11,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Injects the faults that a chaos test has scheduled. Operator actions, such as stopping a VM, go
- * through the API. All other faults are delegated to the {@link TargetCluster}.
+ * through the API, and damage to a disk copy through {@link DiskActions}. All other faults are
+ * delegated to the {@link TargetCluster}.
  */
 final class FaultInjector {
     private final TargetCluster cluster;
@@ -66,6 +67,13 @@ final class FaultInjector {
      * @throws InjectionFailedException if a request was rejected or its outcome is unknown
      */
     Action inject(FaultKind kind, String vm, String node) {
+        if (kind.damage().isPresent()) {
+            var guest =
+                    cluster.guests().stream()
+                            .filter(candidate -> candidate.name().equals(vm))
+                            .findFirst();
+            return diskActions.orElseThrow().damageCopy(kind, guest.orElseThrow(), node);
+        }
         return switch (kind) {
             case VM_FORCED_STOP ->
                     InjectionFailedException.attemptWithUndo(

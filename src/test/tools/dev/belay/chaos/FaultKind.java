@@ -1,6 +1,8 @@
 package dev.belay.chaos;
 
+import dev.belay.lab.DiskDamage;
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * The faults and operator actions that a chaos run can inject. Each has a label, a target, and a
@@ -58,7 +60,24 @@ enum FaultKind {
     LINK_ONE_WAY("link-one-way", Target.ANY_NODE, 2, 10),
     LINK_LOSSY("link-lossy", Target.ANY_NODE, 2, 10),
     LINK_LARGE("link-large", Target.ANY_NODE, 2, 10),
-    LINK_CARRIER("link-carrier", Target.ANY_NODE, 2, 10);
+    LINK_CARRIER("link-carrier", Target.ANY_NODE, 2, 10),
+    /** This fault and the following ones damage a disk copy, and last until it is repaired. */
+    OWN_COPY_TRUNCATE("copy-own-truncate", Target.OWN_COPY, DiskDamage.TRUNCATE),
+    OWN_COPY_ROLL_BACK("copy-own-roll-back", Target.OWN_COPY, DiskDamage.ROLL_BACK),
+    OWN_COPY_DELETE("copy-own-delete", Target.OWN_COPY, DiskDamage.DELETE),
+    OWN_COPY_CORRUPT("copy-own-corrupt", Target.OWN_COPY, DiskDamage.CORRUPT),
+    OWN_COPY_UNREADABLE("copy-own-unreadable", Target.OWN_COPY, DiskDamage.UNREADABLE),
+    SECOND_COPY_TRUNCATE("copy-second-truncate", Target.SECOND_COPY, DiskDamage.TRUNCATE),
+    SECOND_COPY_ROLL_BACK("copy-second-roll-back", Target.SECOND_COPY, DiskDamage.ROLL_BACK),
+    SECOND_COPY_DELETE("copy-second-delete", Target.SECOND_COPY, DiskDamage.DELETE),
+    SECOND_COPY_CORRUPT("copy-second-corrupt", Target.SECOND_COPY, DiskDamage.CORRUPT),
+    SECOND_COPY_UNREADABLE("copy-second-unreadable", Target.SECOND_COPY, DiskDamage.UNREADABLE),
+    STOPPED_COPY_TRUNCATE("copy-stopped-truncate", Target.STOPPED_COPY, DiskDamage.TRUNCATE),
+    STOPPED_COPY_ROLL_BACK("copy-stopped-roll-back", Target.STOPPED_COPY, DiskDamage.ROLL_BACK),
+    STOPPED_COPY_DELETE("copy-stopped-delete", Target.STOPPED_COPY, DiskDamage.DELETE),
+    STOPPED_COPY_CORRUPT("copy-stopped-corrupt", Target.STOPPED_COPY, DiskDamage.CORRUPT),
+    STOPPED_COPY_UNREADABLE("copy-stopped-unreadable", Target.STOPPED_COPY, DiskDamage.UNREADABLE),
+    STOPPED_COPY_EDIT("copy-stopped-edit", Target.STOPPED_COPY, DiskDamage.EDIT);
 
     enum Target {
         /** The server that runs the VM, or the server to which the VM is replicated. */
@@ -67,15 +86,36 @@ enum FaultKind {
         /** A server or the witness. */
         ANY_NODE,
         /** The VM itself, through an API request. */
-        GUEST
+        GUEST,
+        /** The disk copy on the server that runs the VM. */
+        OWN_COPY,
+        /** The disk copy of the running VM's mirror or lockstep secondary. */
+        SECOND_COPY,
+        /** The disk copy on the VM's last server, between a stop and a start of the VM. */
+        STOPPED_COPY
     }
 
     private final String label;
     private final Target target;
     private final Duration minDuration;
     private final Duration maxDuration;
+    private final Optional<DiskDamage> damage;
 
     FaultKind(String label, Target target, int minSeconds, int maxSeconds) {
+        this(label, target, minSeconds, maxSeconds, Optional.empty());
+    }
+
+    FaultKind(String label, Target target, DiskDamage damage) {
+        this(label, target, 0, 0, Optional.of(damage));
+    }
+
+    FaultKind(
+            String label,
+            Target target,
+            int minSeconds,
+            int maxSeconds,
+            Optional<DiskDamage> damage) {
+        this.damage = damage;
         this.label = label;
         this.target = target;
         this.minDuration = Duration.ofSeconds(minSeconds);
@@ -88,6 +128,11 @@ enum FaultKind {
 
     Target target() {
         return target;
+    }
+
+    /** Returns what the fault does to a disk copy, or empty if it damages none. */
+    Optional<DiskDamage> damage() {
+        return damage;
     }
 
     boolean affectsWholeCluster() {

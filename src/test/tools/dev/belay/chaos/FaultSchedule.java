@@ -8,10 +8,12 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
+import java.util.function.BiPredicate;
 
 /**
  * Generates an endless, reproducible sequence of faults from a seed. Every combination of fault
- * kind and VM occurs once before any is repeated.
+ * kind and VM that applies occurs once before any is repeated. Damage to a disk copy gets a round
+ * of its own, because another fault could take away the only good copy.
  */
 final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     private static final int MAX_FAULTS_PER_ROUND = 3;
@@ -60,14 +62,23 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     private record Combination(FaultKind kind, int vmIndex) {}
 
     private final Random random;
-    private final int vmCount;
-    private final List<FaultKind> kinds;
+    private final List<Combination> combinations = new ArrayList<>();
     private final List<Combination> unusedCombinations = new ArrayList<>();
 
-    FaultSchedule(long seed, int vmCount, List<FaultKind> kinds) {
+    /** {@code appliesTo} tells whether a kind of fault can hit the VM with a given name. */
+    FaultSchedule(
+            long seed,
+            List<String> vms,
+            List<FaultKind> kinds,
+            BiPredicate<FaultKind, String> appliesTo) {
         this.random = new Random(seed);
-        this.vmCount = vmCount;
-        this.kinds = List.copyOf(kinds);
+        for (var kind : kinds) {
+            for (int vmIndex = 0; vmIndex < vms.size(); vmIndex++) {
+                if (appliesTo.test(kind, vms.get(vmIndex))) {
+                    combinations.add(new Combination(kind, vmIndex));
+                }
+            }
+        }
     }
 
     @Override
@@ -80,28 +91,30 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
         // Half of the rounds have a single fault, so that other faults cannot mask its effect.
         int count = random.nextBoolean() ? 1 : 2 + random.nextInt(MAX_FAULTS_PER_ROUND - 1);
         var faults = new ArrayList<ScheduledFault>();
-        for (int i = 0; i < count; i++) {
-            faults.add(randomFault(nextCombination(), i == 0));
+        if (isDamageNext()) {
+            faults.add(randomFault(unusedCombinations.removeLast(), true));
+        } else {
+            while (faults.size() < count && !isDamageNext()) {
+                faults.add(randomFault(unusedCombinations.removeLast(), faults.isEmpty()));
+            }
         }
         return new Round(faults);
     }
 
-    private Combination nextCombination() {
+    /** Refills the unused combinations if necessary, and looks at the next one. */
+    private boolean isDamageNext() {
         if (unusedCombinations.isEmpty()) {
-            for (var kind : kinds) {
-                for (int vmIndex = 0; vmIndex < vmCount; vmIndex++) {
-                    unusedCombinations.add(new Combination(kind, vmIndex));
-                }
-            }
+            unusedCombinations.addAll(combinations);
             Collections.shuffle(unusedCombinations, random);
         }
-        return unusedCombinations.removeLast();
+        return unusedCombinations.getLast().kind().damage().isPresent();
     }
 
     private ScheduledFault randomFault(Combination combination, boolean isFirstInRound) {
         var role =
                 switch (combination.kind().target()) {
-                    case GUEST -> Role.PRIMARY;
+                    case GUEST, OWN_COPY, STOPPED_COPY -> Role.PRIMARY;
+                    case SECOND_COPY -> Role.SECONDARY;
                     case VM_HOST, ANY_SERVER ->
                             random.nextInt(3) == 0 ? Role.SECONDARY : Role.PRIMARY;
                     case ANY_NODE -> Role.values()[random.nextInt(Role.values().length)];
@@ -130,6 +143,6 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     }
 
     static boolean targetsGuest(FaultKind kind) {
-        return kind.target() == Target.GUEST;
+        return kind.target() == Target.GUEST || kind.target() == Target.STOPPED_COPY;
     }
 }

@@ -62,6 +62,9 @@ final class LabCluster implements TargetCluster {
 
     private static final Duration READY_TIMEOUT = Duration.ofSeconds(30);
 
+    /** The first cluster version in which Belay recognizes a damaged disk copy. */
+    private static final int MIN_VERSION_FOR_DAMAGE = 5;
+
     private static final String DEBIAN_VM = "programs";
 
     /** More servers would exhaust the memory of a small machine. */
@@ -137,6 +140,7 @@ final class LabCluster implements TargetCluster {
                         .withStartupTimeout(TIMEOUT)
                         .withSettings(layout.settings())
                         .withFakeClock(true)
+                        .withBadSectors(change != ClusterChange.UPDATE)
                         .withLinks(layout.linkCount())
                         .withJoining(change == ClusterChange.JOIN)
                         .withProgress(progress)
@@ -268,6 +272,9 @@ final class LabCluster implements TargetCluster {
         if (!lab.hasDedicatedDisks()) {
             faults.removeIf(kind -> kind.label().startsWith("disk-"));
         }
+        if (!lab.hasDedicatedDisks() || clusterVersion() < MIN_VERSION_FOR_DAMAGE) {
+            faults.removeIf(kind -> kind.damage().isPresent());
+        }
         if (installations.isEmpty()) {
             faults.remove(FaultKind.UPDATE_NODE);
         }
@@ -278,6 +285,25 @@ final class LabCluster implements TargetCluster {
             faults.removeAll(Set.of(FaultKind.ADD_SERVER, FaultKind.REMOVE_SERVER));
         }
         return faults;
+    }
+
+    private int clusterVersion() {
+        return lab.get("/api/v1/cluster/version").orElseThrow().path("version").asInt();
+    }
+
+    /**
+     * Damage needs a test guest with two up-to-date copies. A stopped VM of level SYSTEM has only
+     * one.
+     */
+    @Override
+    public boolean appliesTo(FaultKind kind, String vm) {
+        return kind.damage().isEmpty()
+                || VMS.stream()
+                        .filter(candidate -> candidate.name().equals(vm))
+                        .filter(candidate -> candidate.disk() == TestVm.Disk.MIRRORED)
+                        .anyMatch(candidate ->
+                                kind.target() != FaultKind.Target.STOPPED_COPY
+                                        || !candidate.level().equals("SYSTEM"));
     }
 
     @Override
@@ -416,6 +442,23 @@ final class LabCluster implements TargetCluster {
                     BACKUP,
                     GROW_DISK ->
                     throw new IllegalArgumentException(kind.label() + " is an operator action");
+            case OWN_COPY_TRUNCATE,
+                    OWN_COPY_ROLL_BACK,
+                    OWN_COPY_DELETE,
+                    OWN_COPY_CORRUPT,
+                    OWN_COPY_UNREADABLE,
+                    SECOND_COPY_TRUNCATE,
+                    SECOND_COPY_ROLL_BACK,
+                    SECOND_COPY_DELETE,
+                    SECOND_COPY_CORRUPT,
+                    SECOND_COPY_UNREADABLE,
+                    STOPPED_COPY_TRUNCATE,
+                    STOPPED_COPY_ROLL_BACK,
+                    STOPPED_COPY_DELETE,
+                    STOPPED_COPY_CORRUPT,
+                    STOPPED_COPY_UNREADABLE,
+                    STOPPED_COPY_EDIT ->
+                    throw new IllegalArgumentException(kind.label() + " is a disk action");
         };
     }
 

@@ -59,6 +59,10 @@ final class RoundRunner {
 
     /** Runs a round, and returns whether all VMs regained their protection. */
     boolean run(Round round) {
+        if (round.faults().stream().anyMatch(fault -> fault.kind().damage().isPresent())) {
+            // A late effect of the previous round could take away the good copy.
+            awaitStableProtection();
+        }
         var roundStartNanos = System.nanoTime();
         var threads = new ArrayList<Thread>();
         for (var fault : round.faults()) {

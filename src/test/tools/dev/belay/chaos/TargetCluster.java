@@ -51,6 +51,11 @@ interface TargetCluster extends AutoCloseable {
 
     Set<FaultKind> supportedFaults();
 
+    /** Returns whether a supported fault can hit this VM. Each must apply to at least one VM. */
+    default boolean appliesTo(FaultKind kind, String vm) {
+        return true;
+    }
+
     /**
      * Marks a node as the target of a fault until {@link #release} is called.
      *

@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param unprobedVms the VMs for which no ARP probes could be sent
  * @param stalls the periods in which the machine that ran the test was unresponsive
  * @param reverts the attempts to revert a VM to a snapshot
+ * @param unhandledDamage the damage to disk copies that was not noticed or not repaired in time
  */
 record ChaosHistory(
         List<ClientRequest> requests,
@@ -42,11 +43,14 @@ record ChaosHistory(
         Set<String> unprobedVms,
         List<Span> stalls,
         List<RecordedRevert> reverts,
+        List<UnhandledDamage> unhandledDamage,
         long startedAt,
         long endedAt) {
 
     /** An ARP request for a VM's address. Each active instance of the VM replies once. */
     record ArpProbe(long sentAt, List<Long> replyTimes) {}
+
+    record UnhandledDamage(long at, String vm, String description) {}
 
     record VmDiskCopy(String vm, String server) {}
 
@@ -143,6 +147,7 @@ record ChaosHistory(
         private final Set<String> unprobedVms = new TreeSet<>();
         private final List<Span> stalls = new ArrayList<>();
         private final Map<String, RecordedRevert> reverts = new HashMap<>();
+        private final List<UnhandledDamage> unhandledDamage = new ArrayList<>();
         private long startedAt = Long.MAX_VALUE;
         private long endedAt = Long.MIN_VALUE;
 
@@ -155,6 +160,8 @@ record ChaosHistory(
          *   <li>"lost": a connection was lost.
          *   <li>"begin": a fault was injected.
          *   <li>"off": a fault was repaired.
+         *   <li>"unnoticed", "unrepaired": the time to notice or repair a damaged disk copy ran
+         *       out.
          *   <li>"claim": a VM's status was reported.
          *   <li>"wait": the test host stalled.
          *   <li>"who-has": an ARP probe was sent.
@@ -225,6 +232,10 @@ record ChaosHistory(
                                         _ -> new RecordedRevert(entry.field("vm"), new HashMap<>()))
                                 .stageTimes()
                                 .put(entry.field("stage"), entry.at());
+                case "unnoticed", "unrepaired" ->
+                        unhandledDamage.add(
+                                new UnhandledDamage(
+                                        entry.at(), entry.field("vm"), entry.field("text")));
                 case "blind" -> unprobedVms.add(entry.field("vm"));
                 case "who-has" ->
                         arpProbes
@@ -298,6 +309,7 @@ record ChaosHistory(
                     unprobedVms,
                     List.copyOf(stalls),
                     List.copyOf(reverts.values()),
+                    List.copyOf(unhandledDamage),
                     startedAt,
                     endedAt);
         }

@@ -107,10 +107,10 @@ record ChaosReport(
 
     List<String> lines() {
         var lines = new ArrayList<>(coverage.formatTable());
-        lines.add("%-18s%12s%12s%12s".formatted("downtime, s", "median", "99 %", "longest"));
+        lines.add("%-24s%12s%12s%12s".formatted("downtime, s", "median", "99 %", "longest"));
         downtimes.forEach((level, millis) ->
                 lines.add(
-                        "%-18s%12s%12s%12s"
+                        "%-24s%12s%12s%12s"
                                 .formatted(
                                         level.toLowerCase(Locale.ROOT),
                                         percentileSeconds(millis, 0.5),

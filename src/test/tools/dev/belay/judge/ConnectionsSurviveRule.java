@@ -10,9 +10,9 @@ import java.util.Set;
  * switch, is faulty.
  *
  * <p>The VM's protection level determines which faults it must survive. Every level covers {@link
- * #ALWAYS_SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the
- * VM. Level {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all node faults. No
- * level covers a disruption of the VM itself, such as a stop command.
+ * #ALWAYS_SURVIVABLE_FAULTS}, network uplink faults, damage to one disk copy, and any fault on a
+ * node that does not run the VM. Level {@code COMPONENT} adds disk faults, and level {@code SYSTEM}
+ * covers all node faults. No level covers a disruption of the VM itself, such as a stop command.
  */
 final class ConnectionsSurviveRule implements HistoryRule {
     /**
@@ -137,6 +137,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
                 || !fault.directlyAffectedVms().isEmpty()
                 || !fault.nodes().contains(sample.server())
                 || fault.kind().startsWith("uplink-")
+                || fault.isCopyDamage()
                 || ALWAYS_SURVIVABLE_FAULTS.contains(fault.kind());
     }
 }

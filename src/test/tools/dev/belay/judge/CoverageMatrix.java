@@ -12,17 +12,15 @@ import java.util.TreeSet;
 
 /**
  * Counts the faults that hit a VM in a chaos test, by kind of fault and by the VM's protection
- * level. A fault hits a VM if it affects the VM itself, the server that runs the VM, or the whole
- * test host.
+ * level. A fault hits a VM if it affects the VM itself, a copy of its disk, the server that runs
+ * the VM, or the whole test host.
  */
 public final class CoverageMatrix {
     private static final List<String> ALL_LEVELS = List.of("RESTART", "COMPONENT", "SYSTEM");
 
-    /** This kind of fault is recorded with a server, but hits only one VM on that server. */
-    private static final String QEMU_KILLED = "qemu-killed";
-
     private final Map<String, Map<String, Integer>> hitCounts = new TreeMap<>();
     private final Set<String> levelsInUse = new TreeSet<>();
+    private final Map<String, List<String>> reachableLevelsByKind = new TreeMap<>();
 
     private CoverageMatrix() {}
 
@@ -44,6 +42,7 @@ public final class CoverageMatrix {
     private void add(ChaosHistory history) {
         for (var fault : history.faults()) {
             var row = hitCounts.computeIfAbsent(fault.kind(), _ -> new TreeMap<>());
+            reachableLevelsByKind.put(fault.kind(), reachableLevels(fault));
             for (var vm : history.vms()) {
                 history.latestSample(vm, fault.injectedAt())
                         .ifPresent(sample -> {
@@ -56,22 +55,39 @@ public final class CoverageMatrix {
         }
     }
 
+    /**
+     * Damage needs two up-to-date copies. A run's VMs at level RESTART have shared disks, and a
+     * stopped VM of level SYSTEM has only one such copy.
+     */
+    private static List<String> reachableLevels(RecordedFault fault) {
+        if (fault.isStoppedCopyDamage()) {
+            return List.of("COMPONENT");
+        }
+        return fault.isCopyDamage() ? List.of("COMPONENT", "SYSTEM") : ALL_LEVELS;
+    }
+
     /** A fault without nodes affects the whole test host. */
     private static boolean hitsVm(RecordedFault fault, VmStatusSample sample) {
         if (!fault.directlyAffectedVms().isEmpty()) {
             return fault.directlyAffectedVms().contains(sample.vm());
         }
-        return (fault.nodes().isEmpty() || fault.nodes().contains(sample.server()))
-                && (!fault.kind().equals(QEMU_KILLED) || fault.targetVm().equals(sample.vm()));
+        if (fault.hitsOnlyTargetVm() && !fault.targetVm().equals(sample.vm())) {
+            return false;
+        }
+        return fault.isCopyDamage()
+                || fault.nodes().isEmpty()
+                || fault.nodes().contains(sample.server());
     }
 
     /**
-     * Describes each untested combination of fault and level. Levels that no VM used are ignored.
+     * Describes each untested combination of fault and level. Levels that no VM used, or that the
+     * fault cannot reach, are ignored.
      */
     public List<String> missingCombinations() {
         var missing = new ArrayList<String>();
         hitCounts.forEach((kind, row) ->
                 levelsInUse.stream()
+                        .filter(reachableLevelsByKind.getOrDefault(kind, ALL_LEVELS)::contains)
                         .filter(level -> !row.containsKey(level))
                         .forEach(level ->
                                 missing.add(
@@ -97,7 +113,7 @@ public final class CoverageMatrix {
     }
 
     private static String formatRow(String heading, List<String> cells) {
-        var line = new StringBuilder("%-18s".formatted(heading));
+        var line = new StringBuilder("%-24s".formatted(heading));
         cells.forEach(cell -> line.append("%12s".formatted(cell)));
         return line.toString();
     }

@@ -23,6 +23,7 @@ public final class HistoryChecker {
                     new NoLostWritesRule(),
                     new ConnectionsSurviveRule(),
                     new NoNeedlessRebootRule(),
+                    new DamageRepairedRule(),
                     new ProtectionRestoredRule());
 
     private HistoryChecker() {}

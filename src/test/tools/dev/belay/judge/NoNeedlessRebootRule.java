@@ -8,7 +8,8 @@ import java.util.stream.Collectors;
 /**
  * Checks that every reboot of a guest has a cause: an operator's command, or a failure of its own
  * server that its protection level does not cover. Faults of other nodes, loss of quorum, slow
- * components and brief trouble in the node process are no cause, even if they coincide.
+ * components, a damaged disk copy and brief trouble in the node process are no cause, even if they
+ * coincide.
  */
 final class NoNeedlessRebootRule implements HistoryRule {
     private static final String NAME = "no needless reboot";
@@ -21,7 +22,14 @@ final class NoNeedlessRebootRule implements HistoryRule {
 
     /** Prefixes of the faults and commands that make a VM migrate. */
     private static final List<String> MIGRATION_CAUSES =
-            List.of("switched-over", "maintained", "rebooted", "remove", "uplink-", "disk-");
+            List.of(
+                    "switched-over",
+                    "maintained",
+                    "rebooted",
+                    "remove",
+                    "uplink-",
+                    "disk-",
+                    "copy-own-");
 
     /** A server counts as failed once its node process has been away for this long. */
     private static final Duration MAX_PROCESS_OUTAGE = Duration.ofSeconds(15);
@@ -46,7 +54,7 @@ final class NoNeedlessRebootRule implements HistoryRule {
     private static boolean justifies(
             ChaosHistory history, RecordedReboot reboot, RecordedFault fault) {
         if (!fault.directlyAffectedVms().isEmpty()) {
-            return REBOOT_COMMANDS.contains(fault.kind());
+            return REBOOT_COMMANDS.contains(fault.kind()) || fault.isStoppedCopyDamage();
         }
         if (fault.isSwitchOutage()) {
             return Math.min(fault.repairedAt(), reboot.at()) - fault.injectedAt()

@@ -28,10 +28,10 @@ record RecordedFault(
     /**
      * Returns whether this fault or command counts toward test coverage. A fault counts only if it
      * was injected. A command for a VM counts even if it was refused, because refusal is a valid
-     * outcome.
+     * outcome, but damage to its disk does not.
      */
     boolean countsAsTested() {
-        return !refused || !directlyAffectedVms.isEmpty();
+        return !refused || (!directlyAffectedVms.isEmpty() && !isCopyDamage());
     }
 
     /** Returns whether this is part of normal operation, and so does not count as a failure. */
@@ -42,6 +42,21 @@ record RecordedFault(
     /** Returns whether a disk or link is slow, for which a mirror or secondary may be dropped. */
     boolean isSlowdown() {
         return kind.startsWith("wire-") || kind.equals("disk-slow");
+    }
+
+    /** Returns whether one disk copy of the target VM was damaged, while the other was intact. */
+    boolean isCopyDamage() {
+        return kind.startsWith("copy-");
+    }
+
+    /** Returns whether the VM was stopped for the damage, and started again afterward. */
+    boolean isStoppedCopyDamage() {
+        return kind.startsWith("copy-stopped-");
+    }
+
+    /** Returns whether the fault is recorded with a server, but hits only its target VM there. */
+    boolean hitsOnlyTargetVm() {
+        return kind.equals("qemu-killed") || isCopyDamage();
     }
 
     boolean isLinkFault() {

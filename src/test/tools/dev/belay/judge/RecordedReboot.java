@@ -84,11 +84,9 @@ record RecordedReboot(
             return fault.directlyAffectedVms().contains(vm)
                     && !Set.of("snapshot", "backup").contains(fault.kind());
         }
-        if (fault.refused() && fault.kind().startsWith("disk-")) {
+        if (fault.refused() && (fault.kind().startsWith("disk-") || fault.isCopyDamage())) {
             return false;
         }
-        return fault.kind().equals("qemu-killed")
-                ? fault.targetVm().equals(vm)
-                : !fault.isRoutine();
+        return fault.hitsOnlyTargetVm() ? fault.targetVm().equals(vm) : !fault.isRoutine();
     }
 }
