@@ -24,8 +24,8 @@ import picocli.CommandLine.Spec;
         name = "disk",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure disk I/O compared with plain QEMU, the cost of the change map, the time until a VM is protected again after a power cut or restart, backups and snapshots of an idle VM, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
-            "Takes about 25 minutes. Needs xfsprogs, and twice as much free disk space as the largest --gib value. Run it on an idle machine."
+            "Measure disk I/O compared with plain QEMU, the cost of the change map, the time until a VM is protected again after a power cut or restart, a guest's disk speed during a scheduled comparison, backups and snapshots of an idle VM, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
+            "Takes about 30 minutes. Needs xfsprogs, and twice as much free disk space as the largest --gib value. Run it on an idle machine."
         })
 final class DiskBench implements Callable<Integer> {
     private static final int MAX_GIB = 50;
@@ -35,7 +35,7 @@ final class DiskBench implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "3",
             description =
-                    "Number of times to run each I/O measurement (default: ${DEFAULT-VALUE}).")
+                    "Number of times to run each measurement of io, map, start and compare (default: ${DEFAULT-VALUE}).")
     private int runs;
 
     @Option(
@@ -51,12 +51,12 @@ final class DiskBench implements Callable<Integer> {
             split = ",",
             defaultValue = "2,20",
             description =
-                    "GiB of data on the VM's disk in each power-cut test (default: ${DEFAULT-VALUE}).")
+                    "GiB of data on the VM's disk in each power-cut or start test (default: ${DEFAULT-VALUE}).")
     private List<Integer> sizesGib = List.of();
 
     @Option(
             names = "--only",
-            paramLabel = "io|map|resync|reflink|holes|heap",
+            paramLabel = "io|map|resync|start|compare|reflink|holes|heap",
             description = "Run only this part.")
     private String selectedPart = "";
 
@@ -72,8 +72,8 @@ final class DiskBench implements Callable<Integer> {
                 sizesGib.stream().allMatch(size -> size >= 1 && size <= MAX_GIB),
                 "--gib must be from 1 to " + MAX_GIB);
         require(
-                selectedPart.matches("|io|map|resync|reflink|holes|heap"),
-                "--only must be io, map, resync, reflink, holes or heap");
+                selectedPart.matches("|io|map|resync|start|compare|reflink|holes|heap"),
+                "--only must be io, map, resync, start, compare, reflink, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
         // Disable logging, because log lines would be mixed into the JSON on standard output.
         System.setProperty("belay.log.level", "OFF");
@@ -107,12 +107,23 @@ final class DiskBench implements Callable<Integer> {
             results.put("resync", resyncTimes);
             out.print(json ? "" : ResyncTime.formatTable(resyncTimes) + "\n\n");
         }
+        if (isSelected("start")) {
+            for (int gib : sizesGib) {
+                progress.report("starting a VM with %d GiB of data %d times".formatted(gib, runs));
+                operations.add(OperationTime.measureStart(gib, runs));
+            }
+        }
         if (isSelected("reflink")) {
             operations.addAll(OperationTime.measureOnXfs(Collections.max(sizesGib)));
         }
         if (!operations.isEmpty()) {
             results.put("operations", operations);
             out.print(json ? "" : OperationTime.formatTable(operations) + "\n\n");
+        }
+        if (isSelected("compare")) {
+            var speeds = ComparisonCost.measure(runs, progress);
+            results.put("compare", speeds);
+            out.print(json ? "" : ComparisonCost.formatTable(speeds) + "\n\n");
         }
         if (isSelected("holes")) {
             var initialSync = InitialSyncTime.measure(progress);

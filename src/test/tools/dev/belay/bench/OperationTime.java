@@ -17,17 +17,7 @@ record OperationTime(String operation, int gib, double seconds) {
 
     static List<OperationTime> measure(LockstepTestbed testbed, int gib) {
         var lab = testbed.lab();
-        var restart =
-                median(
-                        "start to protected",
-                        gib,
-                        _ -> {
-                            lab.awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
-                            time(lab, "stop", "--wait");
-                            return time(lab, "start", "--wait")
-                                    + ImportBench.measureSeconds(
-                                            () -> ResyncTime.awaitProtected(testbed));
-                        });
+        var restart = median("start to protected", gib, _ -> timeStartToProtected(testbed));
         var _ = lab.sharedDirectory().toFile().mkdirs();
         var target = lab.sharedDirectory().toString();
         return List.of(
@@ -39,6 +29,37 @@ record OperationTime(String operation, int gib, double seconds) {
                         "later snapshot",
                         gib,
                         run -> time(lab, "snapshot", "later" + run, "--wait")));
+    }
+
+    private static double timeStartToProtected(LockstepTestbed testbed) {
+        var lab = testbed.lab();
+        lab.awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
+        time(lab, "stop", "--wait");
+        return ImportBench.measureSeconds(() -> {
+            RestoreBench.runBelay(lab, "vm", "start", RestartTestbed.VM_NAME, "--wait");
+            ResyncTime.awaitProtected(testbed);
+        });
+    }
+
+    /** Measures only the start, on disks that are filled by cloning, which takes no time. */
+    static OperationTime measureStart(int gib, int runCount) throws IOException {
+        try (var testbed =
+                LockstepTestbed.startWithCustomVm(lab -> {
+                    XfsDisks.mount(lab);
+                    return lab.createVm(
+                                    RestartTestbed.VM_NAME,
+                                    address -> ResyncTime.spec(address, gib))
+                            .address();
+                })) {
+            var lab = testbed.lab();
+            ResyncTime.awaitProtected(testbed);
+            for (var server : lab.servers()) {
+                XfsDisks.fillByCloning(lab.diskCopy(server, RestartTestbed.VM_NAME).file());
+            }
+            var seconds =
+                    Stream.generate(() -> timeStartToProtected(testbed)).limit(runCount).toList();
+            return new OperationTime("start to protected on XFS", gib, Metric.median(seconds));
+        }
     }
 
     /** Uses one server, so that no resync competes with the next measurement. */

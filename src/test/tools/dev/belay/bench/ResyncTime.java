@@ -83,7 +83,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
      * Fills the disk files on both servers directly, because writing through an emulated guest
      * would take far longer. Belay stores these files in the directory "legs".
      */
-    private static void fillBothDiskCopies(LockstepTestbed testbed, int gib) throws IOException {
+    static void fillBothDiskCopies(LockstepTestbed testbed, int gib) throws IOException {
 
         var servers = testbed.lab().servers();
         Await.runConcurrently(
