@@ -168,7 +168,8 @@ class MirrorTest {
                 .untilAsserted(() ->
                         assertThat(cluster.lab().logFile(firstServer))
                                 .content()
-                                .containsPattern(VM + " is missing from \\S+"));
+                                .containsPattern(
+                                        VM + " in \\S+ is damaged: disk 'data' is missing"));
         assertThat(guest.diskLineCount()).isEqualTo(lineCount);
     }
 

@@ -121,7 +121,7 @@ record ComparisonCost(
         var server = testbed.primaryServer();
         Files.writeString(
                 lab.configFile(server),
-                "\nbelay.disks.compare-interval = " + interval + "\n",
+                "\nbelay.mirror.compare-interval = " + interval + "\n",
                 StandardOpenOption.APPEND);
         lab.crashNodeProcess(server);
         lab.awaitReady(LockstepTestbed.TIMEOUT);

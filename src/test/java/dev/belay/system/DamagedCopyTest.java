@@ -1,0 +1,239 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.DiskCopy;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Empties, replaces, edits and deletes the files of a mirrored disk. The good copy must always win
+ * (safety rules 46 and 47). A stopped VM starts on alpha unless something speaks against it.
+ */
+@Tag("disks")
+class DamagedCopyTest {
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+
+    private static final AtomicInteger VM_COUNT = new AtomicInteger();
+
+    private ClusterDriver cluster;
+    private DiskCopiesDriver vm;
+    private Instant began;
+
+    @BeforeEach
+    void createVm() throws IOException {
+        cluster = new ClusterDriver(LAB.lab());
+        vm = DiskCopiesDriver.create(cluster, "harmed" + VM_COUNT.incrementAndGet(), "RESTART");
+        began = Instant.now();
+    }
+
+    @AfterEach
+    void deleteVm() {
+        cluster.lab().nodes().forEach(cluster.lab()::start);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+        cluster.deleteVm(vm.name());
+    }
+
+    @Test
+    @Tag("smoke")
+    void startsFromOtherCopyWhenOneWasEmptied() throws IOException {
+        var block = vm.writeBlock();
+        vm.stop();
+        vm.on("alpha").truncate(0);
+
+        vm.start();
+
+        vm.awaitProtected();
+        assertThat(vm.primary()).isEqualTo("bravo");
+        vm.assertIntactEverywhere(block);
+        vm.awaitIncident(began, "alpha", "was emptied. It was set aside");
+        assertThat(vm.kept("alpha", "bad"))
+                .singleElement()
+                .satisfies(kept -> assertThat(kept.resolve("data.raw")).isEmptyFile());
+        assertThat(cluster.overview()).contains("copy-damage/" + vm.name());
+
+        assertThat(cluster.belay("vm verify " + vm.name())).contains("are identical");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> !cluster.overview().contains("copy-damage/" + vm.name()));
+    }
+
+    @Test
+    void startsFromOtherCopyWhenOneWasRolledBack() throws IOException {
+        vm.stop();
+        vm.on("alpha").remember();
+        vm.start();
+        vm.awaitProtected();
+        var block = vm.writeBlock();
+        vm.stop();
+        vm.on("alpha").rollBack();
+
+        vm.start();
+
+        vm.awaitProtected();
+        assertThat(vm.primary()).isEqualTo("bravo");
+        vm.assertIntactEverywhere(block);
+        vm.awaitIncident(began, "alpha", "put back to an older state. It was set aside");
+    }
+
+    @Test
+    void editedCopyLosesOnEitherServerAndTheEditIsSaved() throws IOException {
+        for (var server : cluster.lab().servers()) {
+            var block = vm.writeBlock();
+            vm.stop();
+            vm.on(server).edit(block.offset(), DiskCopiesDriver.BLOCK_BYTES);
+            var edited = vm.read(server, block);
+
+            vm.start();
+
+            vm.awaitProtected();
+            var other = cluster.otherServer(server);
+            assertThat(vm.primary()).isEqualTo(other);
+            vm.assertIntactEverywhere(block);
+            vm.awaitIncident(began, server, "overwritten. They are saved on " + other);
+            assertThat(DiskCopiesDriver.readKept(vm.kept(other, "overwritten").getFirst(), block))
+                    .isEqualTo(edited);
+        }
+    }
+
+    @Test
+    void operatorCanKeepAnEdit() throws IOException {
+        var block = vm.writeBlock();
+        vm.stop();
+        vm.on("bravo").edit(block.offset(), DiskCopiesDriver.BLOCK_BYTES);
+        var edited = vm.read("bravo", block);
+
+        cluster.belay("vm start " + vm.name() + " --copy-on bravo --yes");
+
+        vm.awaitProtected();
+        assertThat(vm.primary()).isEqualTo("bravo");
+        assertThat(vm.read("alpha", block)).isEqualTo(edited);
+        assertThat(vm.guestReads(block)).isFalse();
+        assertThat(cluster.belay("vm disks " + vm.name())).contains(vm.name() + ".before-e");
+    }
+
+    /** The sound copy's server is down, and an edit must not keep the VM from running. */
+    @Test
+    void soundCopyIsKeptWhenVmHadToStartFromSuspectOne() throws IOException {
+        var block = vm.writeBlock();
+        vm.stop();
+        cluster.lab().cutPower("bravo");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() ->
+                        cluster.lab()
+                                .get("/api/v1/servers/bravo")
+                                .orElseThrow()
+                                .path("state")
+                                .asText()
+                                .equals("fenced"));
+        vm.on("alpha").edit(block.offset(), DiskCopiesDriver.BLOCK_BYTES);
+
+        vm.start();
+        cluster.awaitReachable(vm.guest());
+        assertThat(cluster.overview()).contains("cannot be trusted");
+        cluster.lab().start("bravo");
+
+        vm.awaitProtected();
+        vm.awaitIncident(began, "bravo", "may be better than the one in use. It was set aside");
+        assertThat(DiskCopiesDriver.readKept(vm.kept("bravo", "bad").getFirst(), block))
+                .isEqualTo(block.bytes());
+    }
+
+    @Test
+    void waitsForOperatorWhenBothCopiesAreDamaged() throws IOException {
+        var block = vm.writeBlock();
+        vm.stop();
+        vm.on("alpha").truncate(0);
+        vm.on("bravo").truncate(Files.size(vm.on("bravo").file()) - 512);
+
+        vm.start();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(vm.status().path("copies").findValuesAsText("verdict"))
+                                .containsExactly("DAMAGED", "DAMAGED"));
+        assertThat(cluster.overview()).contains("--copy-on");
+        assertThat(cluster.lab().qemuProcesses(vm.name())).isEmpty();
+        assertThat(vm.on("alpha").file()).isEmptyFile();
+
+        cluster.belay("vm start " + vm.name() + " --copy-on bravo --yes");
+
+        vm.awaitProtected();
+        vm.assertIntactEverywhere(block);
+    }
+
+    @Test
+    void failoverAvoidsCopyThatWasEmptiedDuringPowerCut() throws IOException {
+        var block = vm.writeBlock();
+        var server = vm.primary();
+        long epoch = cluster.epoch(vm.name());
+        cluster.lab().nodes().forEach(cluster.lab()::cutPower);
+        vm.on(server).truncate(0);
+
+        cluster.lab().nodes().forEach(cluster.lab()::start);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+
+        cluster.awaitNewerEpoch(vm.name(), epoch, vm.guest());
+        vm.awaitProtected();
+        vm.assertIntactEverywhere(block);
+    }
+
+    @Test
+    void rebuildsCopiesThatAreDeletedOrReplacedWhileInUse() throws IOException {
+        var mirrored = new MirroredVmDriver(cluster, vm.name(), vm.guest());
+        var block = vm.writeBlock();
+        mirrored.assertUninterrupted(
+                () -> assertRebuilds(vm.peer(), DiskCopy::delete, "deleted while it was in use"));
+        mirrored.assertUninterrupted(
+                () -> assertRebuilds(vm.peer(), copy -> copy.truncate(0), "emptied|shortened"));
+        mirrored.assertUninterrupted(() ->
+                assertRebuilds(vm.primary(), DiskCopy::delete, "deleted while it was in use"));
+        vm.on(vm.primary()).remember();
+        mirrored.assertUninterrupted(
+                () -> assertRebuilds(vm.primary(), DiskCopy::rollBack, "while it was in use"));
+        vm.assertIntactEverywhere(block);
+        assertThat(cluster.belay("vm verify " + vm.name())).contains("are identical");
+    }
+
+    private void assertRebuilds(String server, Consumer<DiskCopy> damage, String finding) {
+        var since = Instant.now();
+        damage.accept(vm.on(server));
+        vm.awaitIncident(since, server, finding);
+        vm.awaitProtected();
+    }
+
+    @Test
+    void rebuildsOnlyCopyFromItsOpenFile() throws IOException {
+        var block = vm.writeBlock();
+        var primary = vm.primary();
+        new MirroredVmDriver(cluster, vm.name(), vm.guest())
+                .assertUninterrupted(() -> {
+                    cluster.lab().servers().forEach(server -> vm.on(server).delete());
+                    vm.awaitIncident(began, primary, "deleted while it was in use");
+                    vm.awaitProtected();
+                });
+        vm.assertIntactEverywhere(block);
+    }
+
+    @Test
+    void backupOfStoppedVmReadsTheSoundCopy(@TempDir Path backups) throws IOException {
+        var block = vm.writeBlock();
+        vm.stop();
+        vm.on("alpha").edit(block.offset(), DiskCopiesDriver.BLOCK_BYTES);
+
+        var output = cluster.belay("vm backup " + vm.name() + " --to " + backups + " --json");
+
+        assertThat(output).contains("\"server\":\"bravo\"", "changed by another program");
+        vm.awaitIncident(began, "alpha", "changed by another program");
+    }
+}

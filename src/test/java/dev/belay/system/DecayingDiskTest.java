@@ -1,0 +1,153 @@
+package dev.belay.system;
+
+import static dev.belay.system.DiskCopiesDriver.BLOCK_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Instant;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Corrupts sectors below the file system and makes them unreadable (safety rule 48). */
+@Tag("disks")
+class DecayingDiskTest {
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension("decay", options -> options.withBadSectors(true));
+
+    private static ClusterDriver cluster;
+    private static DiskCopiesDriver vm;
+
+    private DiskCopiesDriver.Block block;
+    private Instant began;
+
+    @BeforeAll
+    static void createVm() throws IOException {
+        cluster = new ClusterDriver(LAB.lab());
+        vm = DiskCopiesDriver.create(cluster, "old", "COMPONENT");
+    }
+
+    @BeforeEach
+    void writeBlock() throws IOException {
+        vm.awaitProtected();
+        block = vm.writeBlock();
+        began = Instant.now();
+    }
+
+    @Test
+    void rewritesSectorThatTheGuestCouldNotRead() throws IOException {
+        var server = vm.primary();
+        var bootId = vm.guest().bootId();
+        vm.on(server).makeUnreadable(block.offset(), BLOCK_BYTES);
+
+        assertThat(vm.guestReads(block)).isTrue();
+
+        vm.awaitIncident(began, server, "unreadable");
+        vm.awaitProtected();
+        vm.assertIntactEverywhere(block);
+        assertThat(vm.guest().bootId()).isEqualTo(bootId);
+    }
+
+    @Test
+    void verificationRewritesUnreadableSectorsOnBothServers() throws IOException {
+        var other = vm.writeBlock();
+        vm.on(vm.primary()).makeUnreadable(block.offset(), BLOCK_BYTES);
+        vm.on(vm.peer()).makeUnreadable(other.offset(), BLOCK_BYTES);
+
+        assertThat(cluster.belay("vm verify old"))
+                .contains(
+                        "4096 bytes were unreadable on alpha",
+                        "4096 bytes were unreadable on bravo");
+
+        vm.assertIntactEverywhere(block);
+        vm.assertIntactEverywhere(other);
+    }
+
+    @Test
+    void resyncRewritesUnreadableSectorOfItsSource() throws IOException {
+        var server = vm.primary();
+        var peer = vm.peer();
+        cluster.lab().cutPower(peer);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.vm("old").path("secondary").isNull());
+        vm.on(server).makeUnreadable(block.offset(), BLOCK_BYTES);
+        // An edit makes the resync compare the whole disk.
+        vm.on(peer).edit(0, 1);
+
+        cluster.lab().start(peer);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+
+        vm.awaitProtected();
+        vm.awaitIncident(began, server, "unreadable");
+        vm.assertIntactEverywhere(block);
+    }
+
+    @Test
+    void operatorChoosesTheMirrorWhenCopiesDiffer() throws IOException {
+        var server = vm.primary();
+        vm.on(server).corrupt(block.offset(), 512);
+
+        assertThat(vm.failing("vm verify old --no-repair"))
+                .contains("differ in at least 512 bytes", "--copy-on " + vm.peer());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.overview().contains("The disk copies of old differ"));
+        assertThat(vm.failing("vm migrate old --to " + vm.peer())).contains("--copy-on");
+
+        assertThat(cluster.belay("vm verify old --copy-on " + vm.peer()))
+                .contains("Repaired from the copy on " + vm.peer());
+
+        vm.assertIntactEverywhere(block);
+        assertThat(vm.status().path("differingBytes").asLong()).isZero();
+        vm.awaitIncident(began, server, "512 bytes that differed");
+    }
+
+    @Test
+    void repairFromTheWrongCopyCanBeUndone() throws IOException {
+        var server = vm.primary();
+        var earlier = vm.kept(server, "overwritten");
+        vm.on(server).corrupt(block.offset(), 512);
+
+        assertThat(cluster.belay("vm verify old")).contains("Repaired from the copy on " + server);
+
+        vm.awaitProtected();
+        assertThat(vm.guestReads(block)).isFalse();
+        var saved =
+                vm.kept(server, "overwritten").stream()
+                        .filter(kept -> !earlier.contains(kept))
+                        .findFirst()
+                        .orElseThrow();
+        var note = Files.readString(saved.resolve("README"));
+        vm.stop();
+        Script.run(
+                "sh",
+                "-ec",
+                "cd \"$0\"\n" + note.substring(note.indexOf("while read")).replace("DISK", "data"),
+                saved.toString());
+        cluster.belay("vm start old --copy-on " + server + " --yes");
+        vm.awaitProtected();
+        vm.assertIntactEverywhere(block);
+    }
+
+    @Test
+    void reportsSectorThatNeitherServerCanRead() throws IOException {
+        cluster.lab()
+                .servers()
+                .forEach(server -> vm.on(server).makeUnreadable(block.offset(), BLOCK_BYTES));
+
+        assertThat(vm.failing("vm verify old"))
+                .contains("4096 bytes are unreadable on both servers");
+
+        vm.awaitIncident(began, vm.primary(), "Restore the affected data from a backup");
+        vm.guest()
+                .runShell(
+                        "dd if=/dev/zero of=%s bs=4096 count=1 conv=notrunc,fsync"
+                                .formatted(block.file()));
+        assertThat(cluster.belay("vm verify old")).contains("are identical");
+    }
+}
