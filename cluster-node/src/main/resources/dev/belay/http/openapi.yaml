@@ -236,6 +236,7 @@ paths:
       parameters:
         - {name: bootFrom, in: query, description: Boot once from the ISO in this CD drive. The VM must be stopped, schema: {type: string}}
         - {name: fromOutdatedCopy, in: query, description: 'Start from the outdated disk copy on this server, and lose the later writes. The other copies are set aside. See listOutdatedCopies', schema: {type: string}}
+        - {name: copyOn, in: query, description: 'Start from the disk copy on this server as it is, even if it was edited, is damaged or is outdated. The other copies are set aside. Not with bootFrom or fromOutdatedCopy, and refused until the update from 0.4.0 is final. See listOutdatedCopies with all=true', schema: {type: string}}
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
@@ -253,6 +254,8 @@ paths:
       operationId: listOutdatedCopies
       x-role: viewer
       summary: 'List the outdated disk copies, and what a start from each would lose'
+      parameters:
+        - {name: all, in: query, description: 'List the choices for copyOn of startVm instead: also the up-to-date copies, and any damage that each server finds now. Refused until the update from 0.4.0 is final', schema: {type: boolean, default: false}}
       responses:
         '200': {description: The copies, content: {application/json: {schema: {$ref: '#/components/schemas/OutdatedCopies'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -446,10 +449,13 @@ paths:
       summary: Compare and repair a running VM's disk copies
       description: >-
         The response streams JSON lines: percent for progress, then either done with the result, or error. Closing the
-        connection cancels the comparison. A repair resyncs the differences from the VM's own server, and the VM is
-        unprotected meanwhile.
+        connection cancels the comparison. A repair rewrites unreadable sectors from the other copy. Where both copies
+        are readable but differ, the one on the VM's own server wins, unless copyOn names the other. What is overwritten
+        is saved first. The VM is unprotected during a repair that needs a resync. The outcome is recorded in the VM's
+        diskCopies.
       parameters:
-        - {name: repair, in: query, description: Set to false to only report differences, schema: {type: boolean, default: true}}
+        - {name: repair, in: query, description: Set to false to only report differences and unreadable sectors, schema: {type: boolean, default: true}}
+        - {name: copyOn, in: query, description: 'The server whose copy wins: the primary or the secondary. Not with repair=false, and refused until the update from 0.4.0 is final', schema: {type: string}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/VerifyStep'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2814,12 +2820,15 @@ components:
         bytes: {type: integer, format: int64, description: Completed in the current phase}
         totalBytes: {type: integer, format: int64, description: The size of the current phase}
         waitingFor: {type: string, description: The work that must finish first}
-        warning: {type: string, description: Sent when a repair begins}
+        warning: {type: string, description: Sent when a repair needs a resync}
         error: {type: string, description: Why the verification failed}
         server: {type: string, description: The server that runs the VM}
         peer: {type: string, description: The server with the other copy}
-        differingBytes: {type: object, additionalProperties: {type: integer, format: int64}, description: 'A lower bound for each disk, in whole sectors. 0 means identical'}
-        repaired: {type: boolean, description: Whether differences were found and the resync has completed}
+        differingBytes: {type: object, additionalProperties: {type: integer, format: int64}, description: 'A lower bound for each disk, in whole sectors, before any repair. Includes the sectors that only one server can read. 0 means no difference'}
+        repaired: {type: boolean, description: Whether differences were found and all of them have been repaired. It does not cover lostBytes}
+        unreadableBytes: {type: object, additionalProperties: {type: integer, format: int64}, description: 'By server, the bytes that it could not read, but the other one could. Servers without any are left out'}
+        lostBytes: {type: integer, format: int64, description: The bytes that neither server could read}
+        winner: {type: string, description: 'The server whose copy is the source of the repair. Present only if readable sectors differ, and repair is true'}
     CloudInitWish:
       type: object
       description: 'cloud-init configuration for the first boot, up to 16 KiB'
@@ -2918,7 +2927,7 @@ components:
         by: {type: string}
     VM:
       type: object
-      required: [name, level, desired, state, protection, primary, secondary, movingTo, progress, transfer, turn, lockstep, epoch, explanation, trouble, current, address, failovers, failures, deleting, cpus, memoryMiB, priority, latencyBudgetMillis, onPowerOff, shutdownSeconds, guestAgent, screen, system, cdroms, firmware, cloudInit, placement, kernel, initrd, commandLine, disks, nics, warnings]
+      required: [name, level, desired, state, protection, primary, secondary, movingTo, progress, transfer, turn, lockstep, epoch, explanation, trouble, current, address, failovers, failures, deleting, diskCopies, cpus, memoryMiB, priority, latencyBudgetMillis, onPowerOff, shutdownSeconds, guestAgent, screen, system, cdroms, firmware, cloudInit, placement, kernel, initrd, commandLine, disks, nics, warnings]
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM, null], nullable: true}
@@ -2940,6 +2949,7 @@ components:
         failovers: {type: integer, format: int32, description: 'Total number of failovers, excluding planned migrations'}
         failures: {type: integer, format: int32, description: Number of consecutive failures to run}
         deleting: {type: boolean}
+        diskCopies: {allOf: [{$ref: '#/components/schemas/DiskCopies'}], description: Null if the VM has no mirrored disks}
         cpus: {type: integer, format: int32, nullable: true}
         memoryMiB: {type: integer, format: int32, nullable: true}
         priority: {type: integer, format: int32, nullable: true}
@@ -3043,20 +3053,49 @@ components:
         name: {type: string}
         image: {type: string, nullable: true, description: Null if the drive is empty}
         slot: {type: integer, format: int32, description: Present only if it does not follow from the position in the list}
+    DiskCopies:
+      type: object
+      nullable: true
+      description: What the cluster log records about the copies of a VM's mirrored disks. Nothing is recorded until the update from 0.4.0 is final
+      required: [comparedAt, comparing, differingBytes, differingServers, copies, incidents]
+      properties:
+        comparedAt: {type: string, format: date-time, nullable: true, description: 'When a scheduled or requested comparison last reached the end of the disks, whatever it found. Null if none has'}
+        comparing: {type: boolean, description: 'Whether a scheduled comparison has begun, but not ended. It may be waiting for its turn, or for the VM to run with both copies'}
+        differingBytes: {type: integer, format: int64, description: A lower bound for the differences that are not repaired yet}
+        differingServers: {type: array, items: {type: string}, description: 'The two servers whose copies differ, or none. The first was running the VM at the comparison'}
+        copies: {type: array, items: {$ref: '#/components/schemas/DiskCopy'}, description: The last report of each server that has made one}
+        incidents: {type: array, items: {$ref: '#/components/schemas/DiskCopyIncident'}, description: 'The last ten, oldest first'}
+    DiskCopy:
+      type: object
+      required: [server, upToDate, verdict, reason]
+      properties:
+        server: {type: string}
+        upToDate: {type: boolean, description: Whether the copy received every write}
+        verdict: {type: string, enum: [SOUND, SUSPECT, UNLINKED, DAMAGED], description: 'SUSPECT: something other than Belay may have changed it. UNLINKED: a file was deleted or replaced while it was open. DAMAGED: it lacks data that it once had'}
+        reason: {type: string, nullable: true, description: Null if the copy is sound}
+    DiskCopyIncident:
+      type: object
+      description: 'A fault of a copy, or what Belay did about it'
+      required: [at, server, description, acknowledged]
+      properties:
+        at: {type: string, format: date-time}
+        server: {type: string, description: The server whose copy it concerns}
+        description: {type: string}
+        acknowledged: {type: boolean, description: Whether a later verifyVm has found nothing}
     OutdatedCopies:
       type: object
       required: [refusal, copies]
       properties:
-        refusal: {type: string, nullable: true, description: Why the VM cannot start from any outdated copy now}
-        copies: {type: array, items: {$ref: '#/components/schemas/OutdatedCopy'}, description: Newest first}
+        refusal: {type: string, nullable: true, description: Why the VM cannot start from any of the copies now}
+        copies: {type: array, items: {$ref: '#/components/schemas/OutdatedCopy'}, description: 'Newest first. With all=true, the up-to-date copies come first, and the rest is in no particular order'}
     OutdatedCopy:
       type: object
       required: [server, outdatedSince, usable, explanation]
       properties:
         server: {type: string}
-        outdatedSince: {type: string, format: date-time, nullable: true, description: When the copy fell behind. Null if unknown}
+        outdatedSince: {type: string, format: date-time, nullable: true, description: 'When the copy fell behind. Null if that is unknown, or if it is up to date'}
         usable: {type: boolean}
-        explanation: {type: string, description: 'What a start from this copy would lose, or why it is impossible'}
+        explanation: {type: string, description: 'What a start from this copy would lose, or why it is impossible. With all=true, also whether it is suspect or damaged'}
     DiskFiles:
       type: object
       required: [disks, silent]
@@ -3065,7 +3104,7 @@ components:
         silent: {type: array, items: {type: string}, description: Servers that did not respond. Their files are not listed}
     DiskFile:
       type: object
-      description: One server's copy of a mirrored disk
+      description: One server's copy of a mirrored disk, or the sectors that were saved before a repair overwrote them
       required: [server, vm, disk, path, sizeMiB, usedMiB, written, whole, newest, free, explanation]
       properties:
         server: {type: string}
@@ -3075,7 +3114,7 @@ components:
         sizeMiB: {type: integer, format: int32}
         usedMiB: {type: integer, format: int32, description: Space used on the server}
         written: {type: string, format: date-time}
-        whole: {type: boolean, description: False if the copy is incomplete or its latest writes are in a separate overlay file}
+        whole: {type: boolean, description: 'False if the copy is incomplete, holds only saved sectors, or has its latest writes in a separate overlay file'}
         newest: {type: boolean, nullable: true, description: True if no other server has newer data. Null if unknown}
         free: {type: boolean, description: True if no VM uses or may need the file}
         explanation: {type: string}
