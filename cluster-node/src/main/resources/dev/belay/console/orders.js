@@ -23,7 +23,7 @@ import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
  * @typedef {object} Order
  * @property {string} title
  * @property {string} text
- * @property {unknown} [content] is shown below the text
+ * @property {unknown} [content] is shown below the text; a function is called at each drawing
  * @property {string} [label] of the confirm button
  * @property {Input[]} [inputs] without `body`, they are sent as query parameters
  * @property {string} [method]
@@ -112,7 +112,7 @@ export const dialog = (/** @type {Session | undefined} */ me) => html`<dialog ar
   <h2 id="order">${shown.order.title}</h2>
   ${shown.result ? html`${shown.result}<p class="actions"><button @click=${leave}>Close</button></p>` : html`<form @submit=${give}>
     <p>${shown.order.text}</p>
-    ${shown.order.content}
+    ${typeof shown.order.content === 'function' ? shown.order.content() : shown.order.content}
     ${shown.order.inputs?.map((input) => html`<label>${input.label} ${control(input)}</label>`)}
     ${refusal(shown.problem)}
     ${shown.isSent && shown.order.progress ? html`<p role="status">${shown.order.progress()}</p>` : nothing}

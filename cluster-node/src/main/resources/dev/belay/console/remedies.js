@@ -4,7 +4,7 @@ import { clusterOrders, serverOrders } from './cluster-actions.js';
 import { cluster } from './cluster.js';
 import { html } from './lit-html.js';
 import { mayOrder } from './ui.js';
-import { buttonFor, discardPending, power, verify } from './vm-actions.js';
+import { buttonFor, discardPending, power, startFromCopy, verify } from './vm-actions.js';
 import { time } from './words.js';
 /** @import { Order } from './orders.js' */
 /** @import { Overview } from './types.js' */
@@ -86,10 +86,11 @@ const REMEDIES = {
   'vm screen': (name) => link('Screen', name ? `screen/${name}` : 'vms'),
   'vm show': (name) => vmPage(name || 'Virtual machines')(name, ''),
   'vm snapshots': vmPage('Snapshots', 'backups'),
-  'vm start': (name, options) => (options.includes('--from-outdated-copy') ? vmPage('Start from outdated copy')(name, '') : onVm(power.start, name)),
+  'vm start': (name, options) => (options.includes('--from-outdated-copy') ? vmPage('Start from outdated copy')(name, '')
+    : onVm(options.includes('--copy-on') ? startFromCopy : power.start, name)),
   'vm stop': (name, options) => onVm(options.includes('--kill') ? power.powerOff : power.shutDown, name),
   'vm terminal': (name) => link('Serial console', name ? `terminal/${name}` : 'vms'),
-  'vm verify': (name) => onVm(verify, name),
+  'vm verify': (name, options) => onVm((vm) => verify(vm, options.includes('--copy-on')), name),
   'what-if': (name) => link('What if', `what-if/${name || cluster.answers?.overview.nodes[0].name}`),
 };
 
@@ -104,6 +105,8 @@ const WITHOUT_ROUTES = [
   [/ \(command line: [^)]*\)| \(see vm revert --undo\)|: --with-old-disks=\w+/g, ''],
   [/ with --allow-local| \(ip link add [^)]*\)|, or force the deletion with --force|, or set belay\.http\.token-file/g, ''],
   [/ with --(force|name)\b/g, ''],
+  // An option that stands for a second command gets its own button.
+  [/(belay vm start \S+) --from-outdated-copy, or --copy-on/g, '$1 --from-outdated-copy, or $1 --copy-on'],
 ];
 
 /** A sentence that is only of use in a terminal or a script. */

@@ -28,7 +28,7 @@ export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
   <dl>${overview.nodes.filter((node) => node.role === 'server').map(({ name }) => html`<dt><a href="#/server/${name}">${name}</a></dt><dd>${diskSpace(name)}</dd>`)}</dl>
   <section id="orphans"><h2>Orphaned disks</h2>
     ${loaded('disks', (/** @type {{disks: DiskFile[]}} */ { disks }) =>
-    items(disks.filter((file) => file.free).map((file) => orphanItem(file, me)), 'None. Disks of deleted or reverted VMs, and detached disks, appear here.'))}
+    items(disks.filter((file) => file.free).map((file) => orphanItem(file, me)), 'None. Disks of deleted or reverted VMs, detached disks, and what a repair has set aside or saved appear here.'))}
   </section>`;
 
 const download = (/** @type {Session} */ me) => button('Download from URL', {

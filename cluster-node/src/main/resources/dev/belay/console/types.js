@@ -12,11 +12,15 @@
  * @typedef {{bridge: string, mac: string, model: string, vlan?: number, address: ?string}} Nic
  * @typedef {{name: string, image: ?string}} Cdrom
  * @typedef {{field: string, from: ?string, to: ?string}} Change
+ * @typedef {{server: string, upToDate: boolean, verdict: string, reason: ?string}} DiskCopy
+ * @typedef {{comparedAt: ?string, comparing: boolean, differingBytes: number, differingServers: string[], copies: DiskCopy[],
+ *   incidents: {at: string, server: string, description: string}[]}} DiskCopies
+ * @typedef {{refusal: ?string, copies: {server: string, usable: boolean, explanation: string}[]}} CopySurvey
  * @typedef {{name: string, state: string, desired: string, level: string, system: string, explanation: string, primary: ?string, secondary: ?string,
  *   cpus: number, memoryMiB: number, priority: number, firmware: string, cpu?: string, screen: ?boolean, guestAgent: boolean, address: ?string,
  *   description?: string, tags?: string[], after?: string[], placement: {apart?: string},
  *   healthCheck?: {type: string, port?: number, restart: boolean}, lockstep: ?{perSecond: number, pauseMillis: number}, pending?: Change[],
- *   disks: Disk[], nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
+ *   disks: Disk[], diskCopies?: ?DiskCopies, nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
  * @typedef {{name: string, medium: boolean, bytes: number, lacking: {server: string, why: string}[], vms: string[]}} Image
  * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string,
  *   bytes: ?number, totalBytes: ?number, waitingFor: ?string, node: string, user: ?string}} Task

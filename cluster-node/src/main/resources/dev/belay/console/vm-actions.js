@@ -1,13 +1,14 @@
 // The actions on one VM, and the buttons and menus at the top of its page.
-import { latest } from './background.js';
-import { send } from './cluster.js';
+import { latest, loaded } from './background.js';
+import { cluster, send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
 import { menu } from './menu.js';
 import { button, plain } from './orders.js';
+import { explain } from './remedies.js';
 import { mayOrder } from './ui.js';
 import { isLost, levels } from './words.js';
 /** @import { Input, Order } from './orders.js' */
-/** @import { NodeLine, Overview, Session, Vm } from './types.js' */
+/** @import { CopySurvey, NodeLine, Overview, Session, Vm } from './types.js' */
 
 const ABRUPT = 'The guest will not shut down cleanly. Data not yet written to disk will be lost.';
 
@@ -50,10 +51,51 @@ export const discardPending = (name) => ({
   label: 'Discard changes', title: `Discard the pending changes of ${name}?`, text: 'The VM keeps the hardware that it is running with.', method: 'DELETE', path: `vms/${name}/pending`,
 });
 
-/** @type {(name: string) => Order} */
-export const verify = (name) => ({
-  label: 'Verify disks', title: `Verify the disks of ${name}?`, text: 'Both copies are read completely, and any difference is repaired. The VM keeps running.', path: `vms/${name}/verify`,
+/**
+ * No repair is preselected, because Belay cannot tell which copy is right.
+ *
+ * @type {(name: string, mustChoose?: boolean) => Order}
+ */
+export const verify = (name, mustChoose = false) => ({
+  label: 'Verify disks', title: `Verify the disks of ${name}?`,
+  text: 'Both copies are read completely, and the VM keeps running. A repair rewrites unreadable sectors from the other copy. Where both are readable, the chosen copy wins, and what it overwrites is saved first.',
+  inputs: [{
+    label: 'If the copies differ', name: 'query', isRequired: true,
+    choices: () => [...(mustChoose ? [['', 'Choose the copy that wins']] : []), ['repair=false', 'Only report it'], ...repairChoices(name, mustChoose)],
+  }],
+  run: ({ query }) => send('POST', `vms/${name}/verify?${query}`),
 });
+
+/** Each value is a query string. @type {(name: string, mustChoose: boolean) => string[][]} */
+function repairChoices(name, mustChoose) {
+  /** @type {Overview | undefined} */
+  const overview = cluster.answers?.overview;
+  const { primary, secondary } = overview?.vms.find((vm) => vm.name === name) ?? {};
+  if (!primary || !secondary) return [];
+  // The order by name keeps the selection on its server if the two swap roles.
+  return [primary, secondary].sort().map((server) => [
+    // A cluster refuses copyOn until its update is final, but can always repair from the primary.
+    server === primary && !mustChoose ? 'repair=true' : `${new URLSearchParams({ copyOn: server })}`,
+    `Repair from the copy on ${server}${server === primary ? ', where the VM runs' : ''}`,
+  ]);
+}
+
+/** The servers are asked about their copies only while the dialog is open. @type {(name: string) => Order} */
+export const startFromCopy = (name) => {
+  const path = `vms/${name}/outdated-copies?all=true`;
+  return {
+    label: 'Start from chosen copy', title: `Start ${name} from a copy of your choice?`, path: `vms/${name}/start`, isDangerous: true,
+    text: 'The copy is used as it is, even if it was edited or damaged. The VM will no longer use its other copies, even if their servers return. Their files are kept.',
+    content: () => loaded(path, (/** @type {CopySurvey} */ { refusal, copies }) => html`
+      ${refusal ? html`<p class="refusal">${explain(refusal)}</p>` : nothing}
+      ${copies.map((copy) => html`<p>${explain(copy.explanation)}</p>`)}`),
+    inputs: [{ label: 'Use the copy on', name: 'copyOn', choices: () => [['', 'Choose a server'], ...usableCopies(latest(path))], isRequired: true }],
+  };
+};
+
+const usableCopies = (/** @type {CopySurvey | undefined} */ survey) => plain((survey?.copies ?? []).filter((copy) => copy.usable).map((copy) => copy.server));
+
+const mayChooseCopy = (/** @type {Vm} */ { state, disks }) => ['Waiting', 'BackingOff', 'Stopped'].includes(state) && disks.some((disk) => disk.kind === 'MIRRORED');
 
 /** @type {(vm: Vm, overview: Overview, me: Session, own: {edit: unknown, remove: unknown}) => unknown} */
 export function actionBar(vm, overview, me, { edit, remove }) {
@@ -66,7 +108,7 @@ export function actionBar(vm, overview, me, { edit, remove }) {
   return html`<div class="actions">${primary} ${terminal}
     ${isOff ? nothing : menu('Power', [vm.desired === 'RUNNING' && vm.state !== 'Stopping' ? buttonFor(power.shutDown(vm.name)) : nothing,
     ...[power.reboot, power.powerOff, power.reset].map((order) => buttonFor(order(vm.name)))])}
-    ${menu('More', [edit, ...placementEntries(vm, overview.nodes), ...(vm.adopted ? libvirtEntries(vm, overview.node, me) : [rename(vm)]), isOff ? remove : nothing])}
+    ${menu('More', [edit, ...placementEntries(vm, overview.nodes), ...diskEntries(vm), ...(vm.adopted ? libvirtEntries(vm, overview.node, me) : [rename(vm)]), isOff ? remove : nothing])}
     ${outdatedCopies(vm)}</div>`;
 }
 
@@ -81,7 +123,13 @@ const placementEntries = ({ name, state, level, primary, secondary, adopted }, n
   state === 'Running' ? button('Migrate', {
     title: `Live-migrate ${name}?`, text: 'The VM keeps running. Clients may notice a brief delay.', path: `vms/${name}/move`, inputs: [targetInput(nodes, primary)],
   }) : nothing,
-  state === 'Running' && secondary ? buttonFor(verify(name)) : nothing,
+];
+
+/** @type {(vm: Vm) => unknown[]} */
+const diskEntries = (vm) => [
+  ['Running', 'Lockstep'].includes(vm.state) && vm.secondary && vm.disks.some((disk) => disk.kind === 'MIRRORED')
+    ? buttonFor(verify(vm.name, Boolean(vm.diskCopies?.differingServers.length))) : nothing,
+  mayChooseCopy(vm) ? buttonFor(startFromCopy(vm.name)) : nothing,
 ];
 
 const rename = (/** @type {Vm} */ { name, state }) => button('Rename', {
@@ -106,13 +154,13 @@ const libvirtEntries = ({ name, state }, node, me) => (me.role === 'ADMIN' && st
 ] : []);
 
 /** Offers a way out if the VM's up-to-date disks are lost. */
-function outdatedCopies(/** @type {Vm} */ { name, state, disks }) {
-  const mayBeStranded = ['Waiting', 'BackingOff', 'Stopped'].includes(state) && disks.some((disk) => disk.kind === 'MIRRORED');
-  /** @type {?{refusal: ?string, copies: {server: string, usable: boolean, explanation: string}[]}} */
-  const survey = mayBeStranded ? latest(`vms/${name}/outdated-copies`) : null;
+function outdatedCopies(/** @type {Vm} */ vm) {
+  const { name } = vm;
+  /** @type {?CopySurvey} */
+  const survey = mayChooseCopy(vm) ? latest(`vms/${name}/outdated-copies`) : null;
   return survey && !survey.refusal ? button('Start from outdated copy', {
     title: `Start ${name} from an outdated copy?`, path: `vms/${name}/start`, isDangerous: true,
     text: `${survey.copies.map((copy) => copy.explanation).join(' ')} The VM will no longer use its other copies, even if their servers return. Their files are kept.`,
-    inputs: [{ label: 'Use the copy on', name: 'fromOutdatedCopy', choices: () => plain(survey.copies.filter((copy) => copy.usable).map((copy) => copy.server)), isRequired: true }],
+    inputs: [{ label: 'Use the copy on', name: 'fromOutdatedCopy', choices: () => usableCopies(survey), isRequired: true }],
   }) : nothing;
 }

@@ -10,12 +10,12 @@ import { headline } from './overview.js';
 import { preview } from './preview.js';
 import { explain } from './remedies.js';
 import { timeline } from './timeline.js';
-import { mayOrder } from './ui.js';
+import { item, items, mayOrder } from './ui.js';
 import { actionBar } from './vm-actions.js';
-import { gib, levels, plural, seconds } from './words.js';
+import { bytes, gib, levels, plural, seconds, time } from './words.js';
 import { yamlEditor } from './yaml-editor.js';
 /** @import { Plan } from './backups.js' */
-/** @import { Page, Task, Vm, VmLine } from './types.js' */
+/** @import { DiskCopies, Page, Task, Vm, VmLine } from './types.js' */
 
 /** @typedef {Page & {vm: Vm, failovers: ?object[], tasks: Task[], plans: Plan[]}} VmPage */
 
@@ -53,9 +53,27 @@ export function view(/** @type {VmPage} */ page) {
 function summary({ overview, me, vm, failovers }, line) {
   return html`<div class="summary">${configuration(vm)} ${preview(vm, mayOrder(me))}</div>
     ${map(overview.nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
+    ${vm.diskCopies ? copyFindings(vm.name, vm.diskCopies) : nothing}
     <h2>Failovers and migrations</h2>
     ${failovers?.length ? failovers.toReversed().map(timeline) : html`<p class="soft">No failovers or migrations.</p>`}`;
 }
+
+/** Shows nothing for copies that never had a fault. @type {(name: string, diskCopies: DiskCopies) => unknown} */
+function copyFindings(name, { differingBytes, differingServers, copies, incidents }) {
+  const rows = [
+    ...(differingServers.length ? [item(
+      `The copies on ${differingServers.join(' and ')} differ`,
+      html`In at least ${bytes(differingBytes)}. ${explain(`To choose the copy that wins, run: belay vm verify ${name} --copy-on <server>`)}`,
+    )] : []),
+    ...copies.filter((copy) => copy.verdict !== 'SOUND').map(({ server, upToDate, verdict, reason }) =>
+      item(`The ${upToDate ? '' : 'outdated '}copy on ${server} is ${verdict === 'SUSPECT' ? 'suspect' : 'damaged'}`, reason)),
+    ...incidents.toReversed().map(({ at, server, description }) => item(`${time(at)}, on ${server}`, explain(description))),
+  ];
+  return rows.length ? html`<section id="disk-copies"><h2>Disk copies</h2>${items(rows, '')}</section>` : nothing;
+}
+
+const lastComparison = (/** @type {DiskCopies} */ { comparedAt, comparing }) =>
+  `${comparedAt ? `Last compared ${time(comparedAt)}` : 'Not compared yet'}${comparing ? '; a scheduled comparison is under way' : ''}`;
 
 /** @type {Record<string, string>} */
 const LABELS = { BIOS: 'BIOS', UEFI: 'UEFI', UEFI_SECURE: 'UEFI with Secure Boot', AGENT: 'Guest agent', WATCHDOG: 'Watchdog device' };
@@ -72,6 +90,7 @@ function configuration(/** @type {Vm} */ vm) {
     ['Firmware', !vm.adopted && `${LABELS[vm.firmware]}${vm.disks.some((disk) => disk.bus === 'TPM') ? ', TPM 2.0' : ''}${pendingMark(vm, 'firmware', 'tpm')}`],
     ['Guest agent', !vm.adopted && `${vm.guestAgent ? 'On' : 'Off, so backups cannot freeze its file systems'}${pendingMark(vm, 'guestAgent')}`],
     ['Health check', check && `${LABELS[check.type] ?? `TCP port ${check.port}`}; a failure ${check.restart ? 'restarts the VM' : 'raises an alert'}`],
+    ['Disk copies', vm.diskCopies && lastComparison(vm.diskCopies)],
     ['Starts after', vm.after?.join(', ')],
     ['Anti-affinity group', vm.placement.apart],
     ['Checkpoints', lockstep && `${lockstep.perSecond.toFixed(1)} per second, each pausing the guest for ${seconds(lockstep.pauseMillis)}`],
