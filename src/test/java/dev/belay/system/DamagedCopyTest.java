@@ -119,7 +119,7 @@ class DamagedCopyTest {
         assertThat(vm.primary()).isEqualTo("bravo");
         assertThat(vm.read("alpha", block)).isEqualTo(edited);
         assertThat(vm.guestReads(block)).isFalse();
-        assertThat(cluster.belay("vm disks " + vm.name())).contains(vm.name() + ".before-e");
+        assertThat(cluster.belay("vm disks " + vm.name())).containsPattern("alpha .* Left by ");
     }
 
     /** The sound copy's server is down, and an edit must not keep the VM from running. */

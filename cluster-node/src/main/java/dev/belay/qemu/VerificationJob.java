@@ -20,10 +20,12 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -49,6 +51,9 @@ final class VerificationJob {
 
     /** What the copies still differ in. */
     private final List<DiskRange> unrepaired = new ArrayList<>();
+
+    /** The copies that still have sectors which only the other one can read. */
+    private final Set<Side> unreadableSides = EnumSet.noneOf(Side.class);
 
     private Optional<Side> loser = Optional.empty();
 
@@ -99,13 +104,14 @@ final class VerificationJob {
                                         ? Side.LOCAL
                                         : Side.PEER);
         repair(winner, winner.isPresent() || request.isScheduled());
-        if (!request.isScheduled() && unrepaired.isEmpty()) {
+        if (!request.isScheduled() && isFullyRepaired()) {
             copy.onSyncCompleted();
         }
         if (!request.isScheduled() && (isRecorded || unrepaired.isEmpty())) {
             UnrecordedDifferences.forget(member);
         }
         var result = describe(winner);
+        result.put("needsChoice", isRecorded && loser.isEmpty() && !unrepaired.isEmpty());
         if (isRecorded) {
             result.put(
                     "comparison",
@@ -129,33 +135,53 @@ final class VerificationJob {
 
     private void repair(Optional<Side> winner, boolean mayRewrite) throws IOException {
         repair.reportLost(findings.unreadableOnBoth());
-        for (var side : Side.values()) {
-            var unreadable = findings.unreadableOnlyOn(side);
-            if (mayRewrite && member.isMirrored()) {
-                repair.rewriteUnreadable(side, unreadable);
-            } else if (!unreadable.isEmpty()) {
-                // Lockstep cannot be paused for a rewrite, so a resync does it.
-                unrepaired.addAll(unreadable);
-                loser =
-                        Optional.of(side)
-                                .filter(_ -> mayRewrite && findings.differences().isEmpty());
-                member.replica()
-                        .copy()
-                        .reportIncident(
-                                repair.serverOf(side),
-                                "%s were unreadable. The drive may be failing. A resync from the other copy rewrites them."
-                                        .formatted(SectorRewriter.describe(unreadable)));
+        if (mayRewrite && member.isMirrored()) {
+            for (var side : Side.values()) {
+                repair.rewriteUnreadable(side, findings.unreadableOnlyOn(side));
             }
-        }
-        if (findings.differences().isEmpty()) {
-            return;
+        } else {
+            Stream.of(Side.values())
+                    .filter(side -> !findings.unreadableOnlyOn(side).isEmpty())
+                    .forEach(unreadableSides::add);
         }
         if (winner.equals(Optional.of(Side.PEER)) && member.isMirrored()) {
             repair.overwriteLocal(findings.differences(), verification, job.nonThrowingReporter());
-        } else {
-            unrepaired.addAll(findings.differences());
-            loser = winner.map(Side::other);
+            return;
         }
+        unrepaired.addAll(findings.differences());
+        // Lockstep cannot be paused for a rewrite, so a resync does it. Its source must be
+        // readable.
+        loser =
+                (unrepaired.isEmpty()
+                                ? unreadableSides.stream().filter(_ -> mayRewrite).findFirst()
+                                : winner.map(Side::other))
+                        .filter(side -> !unreadableSides.contains(side.other()));
+        loser.ifPresent(side -> unrepaired.addAll(findings.unreadableOnlyOn(side)));
+        for (var side : unreadableSides) {
+            member.replica()
+                    .copy()
+                    .reportIncident(
+                            repair.serverOf(side),
+                            "%s were unreadable. The drive may be failing. %s"
+                                    .formatted(
+                                            SectorRewriter.describe(
+                                                    findings.unreadableOnlyOn(side)),
+                                            unreadableRemedy(mayRewrite)));
+        }
+    }
+
+    private String unreadableRemedy(boolean mayRewrite) {
+        if (loser.isPresent()) {
+            return "A resync from the other copy rewrites them.";
+        }
+        return (mayRewrite
+                        ? "Lockstep cannot rewrite them while the other copy has faults too. Lower the level (belay vm protect %1$s --level component), and run: belay vm verify %1$s"
+                        : "To rewrite them, run: belay vm verify %s")
+                .formatted(member.replica().replicaId().vm());
+    }
+
+    private boolean isFullyRepaired() {
+        return unrepaired.isEmpty() && unreadableSides.isEmpty();
     }
 
     /** A sector that only one copy can read counts as different. */
@@ -181,7 +207,7 @@ final class VerificationJob {
         result.put("differingBytes", differingBytes());
         result.put(
                 "repaired",
-                unrepaired.isEmpty()
+                isFullyRepaired()
                         && differingBytes().values().stream().anyMatch(bytes -> bytes > 0));
         result.put("unreadableBytes", unreadableBytes);
         result.put(

@@ -73,7 +73,7 @@ function copyFindings(name, { differingBytes, differingServers, copies, incident
 }
 
 const lastComparison = (/** @type {DiskCopies} */ { comparedAt, comparing }) =>
-  `${comparedAt ? `Last compared ${time(comparedAt)}` : 'Not compared yet'}${comparing ? '; a scheduled comparison is under way' : ''}`;
+  `${comparedAt ? `Last compared ${time(comparedAt)}` : 'No comparison on record'}${comparing ? '; a scheduled comparison is unfinished' : ''}`;
 
 /** @type {Record<string, string>} */
 const LABELS = { BIOS: 'BIOS', UEFI: 'UEFI', UEFI_SECURE: 'UEFI with Secure Boot', AGENT: 'Guest agent', WATCHDOG: 'Watchdog device' };

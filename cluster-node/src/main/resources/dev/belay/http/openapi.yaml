@@ -2828,6 +2828,7 @@ components:
         repaired: {type: boolean, description: Whether differences were found and all of them have been repaired. It does not cover lostBytes}
         unreadableBytes: {type: object, additionalProperties: {type: integer, format: int64}, description: 'By server, the bytes that it could not read, but the other one could. Servers without any are left out'}
         lostBytes: {type: integer, format: int64, description: The bytes that neither server could read}
+        needsChoice: {type: boolean, description: 'Whether readable sectors still differ, and copyOn can choose between them'}
         winner: {type: string, description: 'The server whose copy is the source of the repair. Present only if readable sectors differ, and repair is true'}
     CloudInitWish:
       type: object
@@ -3062,7 +3063,7 @@ components:
         comparedAt: {type: string, format: date-time, nullable: true, description: 'When a scheduled or requested comparison last reached the end of the disks, whatever it found. Null if none has'}
         comparing: {type: boolean, description: 'Whether a scheduled comparison has begun, but not ended. It may be waiting for its turn, or for the VM to run with both copies'}
         differingBytes: {type: integer, format: int64, description: A lower bound for the differences that are not repaired yet}
-        differingServers: {type: array, items: {type: string}, description: 'The two servers whose copies differ, or none. The first was running the VM at the comparison'}
+        differingServers: {type: array, items: {type: string}, description: 'The two servers between whose copies an operator must choose, or none. The first was running the VM at the comparison'}
         copies: {type: array, items: {$ref: '#/components/schemas/DiskCopy'}, description: The last report of each server that has made one}
         incidents: {type: array, items: {$ref: '#/components/schemas/DiskCopyIncident'}, description: 'The last ten, oldest first'}
     DiskCopy:

@@ -32,6 +32,7 @@ import dev.belay.feature.server.MaintenanceView;
 import dev.belay.feature.server.NodeView;
 import dev.belay.feature.status.EventView;
 import dev.belay.feature.status.OverviewView;
+import dev.belay.feature.vm.DiskCopiesView;
 import dev.belay.feature.vm.DiskFileView;
 import dev.belay.feature.vm.DiskResource;
 import dev.belay.feature.vm.FailoverView;
@@ -170,6 +171,9 @@ class OpenApiTest {
                 Arguments.of("OutdatedCopies", OutdatedCopiesView.class),
                 Arguments.of("OutdatedCopy", OutdatedCopiesView.Copy.class),
                 Arguments.of("DiskFile", DiskFileView.class),
+                Arguments.of("DiskCopies", DiskCopiesView.class),
+                Arguments.of("DiskCopy", DiskCopiesView.Copy.class),
+                Arguments.of("DiskCopyIncident", DiskCopiesView.Incident.class),
                 Arguments.of("BackupPlan", BackupPlanResource.BackupPlanView.class),
                 Arguments.of("BackupTarget", BackupJobResource.TargetView.class),
                 Arguments.of("BackupJob", BackupJobResource.JobView.class),

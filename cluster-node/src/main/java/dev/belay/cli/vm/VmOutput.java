@@ -64,9 +64,9 @@ final class VmOutput {
         parts.add(
                 copies.path("comparedAt").isTextual()
                         ? "last compared " + toSeconds(copies.path("comparedAt"))
-                        : "not compared yet");
+                        : "no comparison on record");
         if (copies.path("comparing").asBoolean()) {
-            parts.add("a scheduled comparison is under way");
+            parts.add("a scheduled comparison is unfinished");
         }
         if (copies.path("differingBytes").asLong() > 0) {
             parts.add(

@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
         name = "verify",
         description = {
             "Compare both copies of a running VM's mirrored disks, and repair any differences.",
-            "An unreadable sector is rewritten from the other copy. Where both are readable, the copy on the VM's own server wins unless --copy-on says otherwise, and what is overwritten is saved first. The VM keeps running, but may be unprotected during the repair. Ctrl-C cancels the comparison.",
+            "An unreadable sector is rewritten from the other copy. Where both are readable, a sound copy wins over a suspect one, and otherwise the one on the VM's own server, unless --copy-on says otherwise. What is overwritten is saved first. The VM keeps running, but may be unprotected during the repair. Ctrl-C cancels the comparison.",
             "Exit codes: 0 identical or repaired, 1 differences remain, data is unreadable on both servers, or the comparison failed."
         })
 final class VmVerifyCommand extends VmSubcommand {
@@ -111,10 +111,13 @@ final class VmVerifyCommand extends VmSubcommand {
     }
 
     private String describeRemedy(JsonNode result) {
-        return noRepair
-                ? "Nothing was changed. To repair from the copy on %1$s, run: belay vm verify %2$s%nTo repair from the copy on %3$s, run: belay vm verify %2$s --copy-on %3$s"
+        if (!noRepair) {
+            return "The repair has not completed. See: belay vm show " + name;
+        }
+        return result.path("needsChoice").asBoolean()
+                ? "Nothing was changed. To repair from the copy on %1$s, run: belay vm verify %2$s --copy-on %1$s%nTo repair from the copy on %3$s, run: belay vm verify %2$s --copy-on %3$s"
                         .formatted(
                                 result.path("server").asText(), name, result.path("peer").asText())
-                : "The resync has not completed. See: belay vm show " + name;
+                : "Nothing was changed. To repair the copies, run: belay vm verify " + name;
     }
 }

@@ -33,7 +33,7 @@ record CopyChoice(OutdatedCopySurvey survey) {
                         .map(this::describe)
                         .toList();
         return new OutdatedCopiesView(
-                OutdatedCopyEligibility.vmRefusal(survey.state(), survey.cluster())
+                OutdatedCopyEligibility.vmChoiceRefusal(survey.state(), survey.cluster())
                         .map(ReplyAwaiter::asSentence),
                 copies);
     }

@@ -15,6 +15,7 @@ import dev.belay.http.HandlerGroup;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.StoredJson;
@@ -116,7 +117,10 @@ record CopyComparer(
                                 "the copies differ; the VM is unprotected until the resync completes"))
                 .concat(
                         Source.tick(Duration.ZERO, POLL_INTERVAL, pair)
-                                .mapConcat(_ -> resyncOutcome(pair, idleSince).stream().toList())
+                                .mapConcat(_ ->
+                                        resyncOutcome(pair, result.loser().orElseThrow(), idleSince)
+                                                .stream()
+                                                .toList())
                                 .take(1)
                                 .map(isRepaired -> {
                                     last.result().put("repaired", isRepaired);
@@ -126,7 +130,7 @@ record CopyComparer(
 
     /** Returns empty while the resync is still to be expected. */
     private Optional<Boolean> resyncOutcome(
-            ReplicaIds.Pair compared, AtomicReference<TimeMark> idleSince) {
+            ReplicaIds.Pair compared, ServerName loser, AtomicReference<TimeMark> idleSince) {
         var state =
                 reader.vms().stream()
                         .filter(vm -> vm.name().equals(compared.primary().vm()))
@@ -134,8 +138,10 @@ record CopyComparer(
         if (state.filter(vm -> vm.vm().shouldRun()).isEmpty()) {
             return Optional.of(false);
         }
-        if (ReplicaIds.syncedPair(state.get()).filter(pair -> !pair.equals(compared)).isPresent()) {
-            return Optional.of(true);
+        var resynced = ReplicaIds.syncedPair(state.get()).filter(pair -> !pair.equals(compared));
+        if (resynced.isPresent()) {
+            // A failover may have reversed the direction.
+            return Optional.of(!resynced.get().primary().server().equals(loser));
         }
         if (state.get() instanceof VmState.Syncing) {
             idleSince.set(TimeMark.now());

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param comparedAt when a comparison last reached the end of the disks
  * @param comparing whether a scheduled comparison has begun, but not ended
  * @param differingBytes a lower bound for the differences that are not repaired yet
- * @param differingServers the two servers whose copies differ, or none
+ * @param differingServers the two servers between whose copies an operator must choose, or none
  * @param incidents newest last
  */
 public record DiskCopiesView(
@@ -39,7 +39,10 @@ public record DiskCopiesView(
                                 health.comparedAt(),
                                 health.resumeAt().isPresent(),
                                 health.dispute().map(CopyHealth.Dispute::bytes).orElse(0L),
-                                health.dispute().map(CopyHealth.Dispute::servers).orElse(List.of()),
+                                health.dispute()
+                                        .filter(dispute -> dispute.loser().isEmpty())
+                                        .map(CopyHealth.Dispute::servers)
+                                        .orElse(List.of()),
                                 health.copies().stream()
                                         .map(copy ->
                                                 new Copy(

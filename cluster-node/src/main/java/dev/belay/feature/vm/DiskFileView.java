@@ -42,9 +42,11 @@ public record DiskFileView(
      *
      * @param state the state of the VM under whose name the file is stored, or empty if that state
      *     is unavailable
+     * @param check a fresher verdict than that in the VM's state
      */
-    static DiskFileView of(ServerName server, DiskFile file, Optional<VmState> state) {
-        return state.map(vmState -> of(server, file, vmState))
+    static DiskFileView of(
+            ServerName server, DiskFile file, Optional<VmState> state, Optional<CopyCheck> check) {
+        return state.map(vmState -> of(server, file, vmState, check))
                 .orElseGet(() ->
                         view(
                                 server,
@@ -67,7 +69,8 @@ public record DiskFileView(
                 "Will be used by VM '%s' when it starts".formatted(inheritingVm));
     }
 
-    private static DiskFileView of(ServerName server, DiskFile file, VmState state) {
+    private static DiskFileView of(
+            ServerName server, DiskFile file, VmState state, Optional<CopyCheck> check) {
         if (file.note().isPresent()) {
             return view(server, file, Optional.of(false), true, file.note().get());
         }
@@ -87,7 +90,8 @@ public record DiskFileView(
                                             || vm.upToDateServers().contains(server)),
                             false,
                             "In use by VM '%s'".formatted(file.vm())
-                                    + describeVerdict(vm.copyHealth().checkOn(server)))
+                                    + describeVerdict(
+                                            check.orElseGet(() -> vm.copyHealth().checkOn(server))))
                     : orphanView(
                             server,
                             file,

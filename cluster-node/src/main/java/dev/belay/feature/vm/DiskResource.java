@@ -2,6 +2,7 @@ package dev.belay.feature.vm;
 
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
+import dev.belay.decision.CopyCheck;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
@@ -18,12 +19,14 @@ import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -58,7 +61,11 @@ public record DiskResource(ApiContext api) implements Resource {
         return Responses.json(
                 200,
                 new DiskListView(
-                        toSortedViews(filesByServer, vmStates).stream()
+                        toSortedViews(
+                                        filesByServer,
+                                        vmStates,
+                                        inspectStoppedVms(filesByServer.keySet(), vmStates))
+                                .stream()
                                 .filter(file -> caller.canAccess(file.vm()))
                                 .toList(),
                         unresponsiveServers(filesByServer)));
@@ -87,7 +94,7 @@ public record DiskResource(ApiContext api) implements Resource {
 
     private HttpResponse removeFile(ServerName server, DiskFile file) {
         var state = awaitCurrentVmState(startLookup(file.vm()));
-        var view = toView(server, file, state);
+        var view = toView(server, file, state, Optional.empty());
         if (!view.removable()) {
             throw removalRefusedError(view.explanation());
         }
@@ -102,14 +109,34 @@ public record DiskResource(ApiContext api) implements Resource {
         return new VmQueries(api).diskFiles();
     }
 
-    private DiskFileView toView(ServerName server, DiskFile file, Optional<VmState> state) {
+    /** Nothing watches a stopped VM's copies, so the cluster log does not know their state. */
+    private Map<VmName, Map<ServerName, DiskCopyStatus>> inspectStoppedVms(
+            Set<ServerName> responsive, Map<VmName, Optional<VmState>> vmStates) {
+        var statuses = new HashMap<VmName, Map<ServerName, DiskCopyStatus>>();
+        vmStates.forEach((name, state) -> {
+            if (state.orElse(null) instanceof VmState.Stopped(var vm)) {
+                statuses.put(
+                        name,
+                        new VmQueries(api)
+                                .inspectCopies(
+                                        vm,
+                                        vm.upToDateServers().stream()
+                                                .filter(responsive::contains)
+                                                .toList()));
+            }
+        });
+        return statuses;
+    }
+
+    private DiskFileView toView(
+            ServerName server, DiskFile file, Optional<VmState> state, Optional<CopyCheck> check) {
         return api.reader().vms().stream()
                 .map(VmState.Present::vm)
                 .filter(vm -> inheritsFile(vm.diskHistory(), file))
                 .findFirst()
                 .map(inheritingVm ->
                         DiskFileView.reservedFor(server, file, inheritingVm.spec().name()))
-                .orElseGet(() -> DiskFileView.of(server, file, state));
+                .orElseGet(() -> DiskFileView.of(server, file, state, check));
     }
 
     /** Returns whether the VM with this history takes over the file from a deleted VM. */
@@ -123,7 +150,8 @@ public record DiskResource(ApiContext api) implements Resource {
 
     private List<DiskFileView> toSortedViews(
             Map<ServerName, List<DiskFile>> filesByServer,
-            Map<VmName, Optional<VmState>> vmStates) {
+            Map<VmName, Optional<VmState>> vmStates,
+            Map<VmName, Map<ServerName, DiskCopyStatus>> statuses) {
         return filesByServer.entrySet().stream()
                 .flatMap(entry ->
                         entry.getValue().stream()
@@ -131,8 +159,12 @@ public record DiskResource(ApiContext api) implements Resource {
                                         toView(
                                                 entry.getKey(),
                                                 file,
-                                                vmStates.getOrDefault(
-                                                        file.vm(), Optional.empty()))))
+                                                vmStates.getOrDefault(file.vm(), Optional.empty()),
+                                                Optional.ofNullable(
+                                                                statuses.getOrDefault(
+                                                                                file.vm(), Map.of())
+                                                                        .get(entry.getKey()))
+                                                        .flatMap(DiskCopyStatus::check))))
                 .sorted(
                         Comparator.comparing((DiskFileView view) -> view.vm().value())
                                 .thenComparing(DiskFileView::disk)

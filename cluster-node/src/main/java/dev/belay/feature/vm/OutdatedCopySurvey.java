@@ -109,7 +109,7 @@ record OutdatedCopySurvey(
                             .diskNames()
                             .containsAll(OutdatedCopies.disksWithData(state.vm()))) {
                 return Optional.of(
-                        "Server %s has up-to-date disks, so start the VM normally. If they are damaged, move their directory away first (see belay vm disks %s)"
+                        "Server %s has up-to-date disks, so start the VM normally. If they are damaged, choose another copy (belay vm start %s --copy-on <server>), or move their directory away first"
                                 .formatted(server, state.name()));
             }
             if (!statuses.containsKey(server)

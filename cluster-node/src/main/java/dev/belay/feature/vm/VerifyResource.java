@@ -17,6 +17,7 @@ import dev.belay.job.ProgressLine;
 import dev.belay.model.ReplicaId;
 import dev.belay.os.FutureFailures;
 import dev.belay.replica.ComparisonRequest;
+import java.util.Comparator;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
@@ -67,8 +68,12 @@ record VerifyResource(ApiContext api) implements Resource {
             return Reply.conflict(refusal.get());
         }
         var pair = ReplicaIds.syncedPair(state).orElseThrow();
+        var health = state.vm().copyHealth();
+        // The sort is stable, so the primary wins unless its copy is the less trusted one.
         var winner =
-                Stream.of(pair.primary().server(), pair.peer().server())
+                Stream.of(pair.primary(), pair.peer())
+                        .sorted(Comparator.comparing(replica -> health.checkOf(replica).verdict()))
+                        .map(ReplicaId::server)
                         .filter(server -> copyOn.map(server.value()::equals).orElse(true))
                         .findFirst();
         if (winner.isEmpty()) {

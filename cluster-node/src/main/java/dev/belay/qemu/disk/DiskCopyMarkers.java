@@ -66,8 +66,13 @@ final class DiskCopyMarkers {
     }
 
     void writeMarker(VmName vm, Marker marker) throws IOException {
+        writeMarker(paths.directory(vm), marker);
+    }
+
+    static void writeMarker(Path directory, Marker marker) throws IOException {
         DurableFile.write(
-                paths.notReadyMarkerFile(vm), StoredJson.MAPPER.writeValueAsString(marker));
+                directory.resolve(DiskCopyPaths.NOT_READY_MARKER_FILE),
+                StoredJson.MAPPER.writeValueAsString(marker));
     }
 
     void removeMarker(VmName vm) throws IOException {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.os.DurableFile;
+import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,6 +50,18 @@ final class KeptCopies {
                         paths.keptDirectory(vm, epoch, "bad"),
                         "Set aside, because the copy of VM '%s' %s\n\nTo use it after all, stop the VM, move the files back to %s, and run: belay vm start %1$s --copy-on <server>\n"
                                 .formatted(vm, cause, paths.directory(vm)));
+        var unmerged =
+                DiskCopyMarkers.readMarker(paths.directory(vm))
+                        .filter(marker -> marker.kind() == Marker.Kind.UNMERGED_OVERLAY);
+        if (unmerged.isPresent()) {
+            // Without it, a start from the returned files would discard their overlays.
+            DiskCopyMarkers.writeMarker(
+                    directory,
+                    new Marker(
+                            unmerged.get().kind(),
+                            unmerged.get().epoch(),
+                            unmerged.get().disks().stream().filter(disks::contains).toList()));
+        }
         for (var disk : disks) {
             var diskFile = paths.diskFile(vm, disk);
             var files = new ArrayList<>(DiskCopyPaths.overlays(paths.directory(vm), disk));

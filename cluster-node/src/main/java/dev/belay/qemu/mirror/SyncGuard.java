@@ -2,6 +2,7 @@ package dev.belay.qemu.mirror;
 
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.DiskRange;
 import dev.belay.model.PairAddress;
 import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
@@ -18,7 +19,9 @@ import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -28,9 +31,6 @@ import java.util.function.Supplier;
  * primary, before the first write to the target. All methods block.
  */
 final class SyncGuard {
-    /** More than this is a failing drive, which a few rewrites do not repair. */
-    private static final int MAX_UNREADABLE_CHUNKS = 64;
-
     private final QemuSettings settings;
     private final Replica replica;
     private final PairQmp qmp;
@@ -40,6 +40,7 @@ final class SyncGuard {
     private final boolean isActive;
     private final CopyCheck source;
     private final IntactDisks.Offer target;
+    private boolean mayHaveRewrittenOlderData;
 
     SyncGuard(
             QemuSettings settings,
@@ -167,70 +168,71 @@ final class SyncGuard {
     private void rewriteUnreadableSectors(
             Map<Integer, ChunkSet> unreadable, Supplier<PeerChangeMaps.Selection> selector)
             throws IOException {
-        int count =
-                unreadable.values().stream()
-                        .mapToInt(chunks -> chunks.toBitSet().cardinality())
-                        .sum();
-        if (count > MAX_UNREADABLE_CHUNKS) {
-            throw new HypervisorException(
-                    "the VM's own copy is unreadable in %d places. Check the server's drive"
-                            .formatted(count),
-                    false);
-        }
-        for (var entry : unreadable.entrySet()) {
-            try (var copies = copyPair(entry.getKey())) {
-                for (var range : copies.pieces(entry.getValue())) {
-                    throwIfAborted.run();
-                    var piece = copies.read(range);
-                    if (!piece.local().unreadable().isEmpty()) {
-                        rewriteFromTarget(copies, piece, selector);
+        var rewritten = new ArrayList<DiskRange>();
+        try {
+            for (var entry : unreadable.entrySet()) {
+                try (var copies = copyPair(entry.getKey())) {
+                    for (var range : copies.pieces(entry.getValue())) {
+                        throwIfAborted.run();
+                        var piece = copies.read(range);
+                        if (!piece.local().unreadable().isEmpty()) {
+                            rewritten.addAll(rewriteFromTarget(copies, piece, selector));
+                        }
                     }
                 }
+            }
+        } finally {
+            if (!rewritten.isEmpty()) {
+                replica.copy()
+                        .reportIncident(
+                                replica.replicaId().server(),
+                                SectorRewriter.describeUnreadable(rewritten, peer.server())
+                                        + (mayHaveRewrittenOlderData
+                                                ? " That copy was outdated or suspect, and only the data around them showed that it was current. Check the guest's files."
+                                                : ""));
             }
         }
     }
 
-    private void rewriteFromTarget(
+    private List<DiskRange> rewriteFromTarget(
             CopyPair copies, CopyPair.Piece piece, Supplier<PeerChangeMaps.Selection> selector)
             throws IOException {
         var ranges = piece.rangesOf(piece.local().unreadable());
-        var first = ranges.getFirst();
         Await.Step requireTargetCurrent =
                 () -> {
                     if (!piece.unreadableOnBoth().isEmpty()
                             || !isUnchangedSinceLastSync(copies, piece, selector.get())) {
-                        throw new HypervisorException(
-                                "%1$d bytes of disk '%2$s' at offset %3$d are unreadable on %4$s, and %5$s has no copy that is known to be current. Restore a backup, or give up these bytes by running this on %4$s: dd if=/dev/zero of=%6$s bs=%1$d count=1 seek=%3$d oflag=seek_bytes,direct conv=notrunc"
-                                        .formatted(
-                                                first.length(),
-                                                first.disk(),
-                                                first.offset(),
-                                                replica.replicaId().server(),
-                                                peer.server(),
-                                                new DiskFiles(settings)
-                                                        .file(
-                                                                peer.vm(),
-                                                                replica.spec()
-                                                                        .disks()
-                                                                        .get(copies.diskIndex()),
-                                                                peer.epoch())),
-                                false);
+                        throw noCurrentCopy(copies.diskIndex(), ranges.getFirst());
                     }
                 };
         requireTargetCurrent.run();
         // The guest writes only to its own copy, so it may have replaced the sector meanwhile.
         new SectorRewriter(replica, qmp, () -> {})
                 .rewrite(copies, Side.LOCAL, ranges, requireTargetCurrent);
-        replica.copy()
-                .reportIncident(
-                        replica.replicaId().server(),
-                        SectorRewriter.describeUnreadable(ranges, peer.server()));
+        return ranges;
+    }
+
+    private HypervisorException noCurrentCopy(int diskIndex, DiskRange range) {
+        var file =
+                new DiskFiles(settings)
+                        .file(peer.vm(), replica.spec().disks().get(diskIndex), peer.epoch());
+        return new HypervisorException(
+                "%1$d bytes of disk '%2$s' at offset %3$d are unreadable on %4$s, and %5$s has no copy that is known to be current. Restore a backup, or give up these bytes by running this on %4$s: dd if=/dev/zero of=%6$s bs=%1$d count=1 seek=%3$d oflag=seek_bytes,direct conv=notrunc"
+                        .formatted(
+                                range.length(),
+                                range.disk(),
+                                range.offset(),
+                                replica.replicaId().server(),
+                                peer.server(),
+                                file),
+                false);
     }
 
     /** Without a sync point, only the surrounding data can show that. */
     private boolean isUnchangedSinceLastSync(
             CopyPair copies, CopyPair.Piece piece, PeerChangeMaps.Selection selection) {
         var changed = selection.sourceChanges().get(copies.diskIndex());
+        mayHaveRewrittenOlderData |= changed == null || target.savesOverwritten();
         if (changed != null) {
             return !changed.contains(piece.range().offset());
         }
@@ -249,13 +251,14 @@ final class SyncGuard {
                 save(entry.getKey(), entry.getValue(), saved, progress);
             }
             saved.flush();
-            // A retry must not save everything again.
-            IntactDisks.eraseOn(peerAddress);
+
         } catch (IOException | RuntimeException e) {
             saved.discard();
             throw e;
         }
         saved.describe().ifPresent(text -> replica.copy().reportIncident(peer.server(), text));
+        // A retry must not save everything again.
+        IntactDisks.eraseOn(peerAddress);
     }
 
     private void save(

@@ -45,10 +45,10 @@ public final class DiskVerification implements Closeable {
     private static final int MAX_REREADS = 8;
 
     /**
-     * Once this many pieces of a disk have had faults, its other mismatched chunks are taken as
+     * Once this many pieces of a disk have differed, its other mismatched chunks are taken as
      * different without being read.
      */
-    private static final int MAX_FAULTY_PIECES = 100;
+    private static final int MAX_DIFFERING_PIECES = 100;
 
     private static final int CHECKSUM_PHASE_PERCENT = 90;
 
@@ -178,37 +178,49 @@ public final class DiskVerification implements Closeable {
                         progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
         for (var entry : mismatches.chunks().entrySet()) {
             try (var copies = member.copyPair(entry.getKey())) {
-                examine(copies, entry.getValue(), progress);
+                examine(
+                        copies,
+                        entry.getValue(),
+                        Optional.ofNullable(mismatches.unreadable().get(entry.getKey())),
+                        progress);
             }
         }
         checkNotAborted();
         member.replica().copy().requireFilesInPlace();
     }
 
-    private void examine(CopyPair copies, ChunkSet chunks, SyncProgressTracker progress)
+    private void examine(
+            CopyPair copies,
+            ChunkSet chunks,
+            Optional<ChunkSet> unreadable,
+            SyncProgressTracker progress)
             throws IOException {
         long totalBytes = chunks.bytes();
         long checkedBytes = 0;
-        int faultyPieces = 0;
+        int differingPieces = 0;
+        var unread = new ArrayList<DiskRange>();
         progress.resetStallTimer();
         findings.differingBytes.putIfAbsent(copies.diskName(), 0L);
         for (var range : copies.pieces(chunks)) {
-            if (faultyPieces == MAX_FAULTY_PIECES) {
-                chunks.ranges()
-                        .filter(rest -> rest.end() > range.offset())
-                        .forEach(rest ->
-                                findings.differences.add(
-                                        new DiskRange(range.disk(), rest.from(), rest.length())));
-                return;
-            }
             checkNotAborted();
-            faultyPieces += examine(copies, copies.read(range)) ? 1 : 0;
+            // An unreadable sector must never pass for a difference that its copy could win.
+            if (differingPieces < MAX_DIFFERING_PIECES
+                    || unreadable.filter(set -> set.contains(range.offset())).isPresent()) {
+                differingPieces += examine(copies, copies.read(range)) ? 1 : 0;
+            } else if (!unread.isEmpty() && unread.getLast().end().equals(range.start())) {
+                var last = unread.removeLast();
+                unread.add(
+                        new DiskRange(last.disk(), last.offset(), last.length() + range.length()));
+            } else {
+                unread.add(range);
+            }
             checkedBytes += range.length();
             progress.recordProgress(checkedBytes, totalBytes - checkedBytes);
         }
+        findings.differences.addAll(unread);
     }
 
-    /** Returns whether the piece has a fault. */
+    /** Returns whether readable sectors of the piece differ. */
     private boolean examine(CopyPair copies, CopyPair.Piece piece) throws IOException {
         var differing = piece.local().differences(piece.peer());
         for (int round = 0; round < MAX_REREADS && !differing.isEmpty(); round++) {
@@ -224,9 +236,7 @@ public final class DiskVerification implements Closeable {
         findings.unreadableLocally.addAll(piece.rangesOf(piece.unreadableOnlyOn(Side.LOCAL)));
         findings.unreadableOnPeer.addAll(piece.rangesOf(piece.unreadableOnlyOn(Side.PEER)));
         findings.unreadableOnBoth.addAll(piece.rangesOf(piece.unreadableOnBoth()));
-        return !differing.isEmpty()
-                || !piece.local().unreadable().isEmpty()
-                || !piece.peer().unreadable().isEmpty();
+        return !differing.isEmpty();
     }
 
     void checkNotAborted() {

@@ -21,6 +21,9 @@ public final class ThrottledComparison {
     /** Even a guest that got no I/O at all during a slice would keep 94% of its speed. */
     private static final int REST_FACTOR = 15;
 
+    /** Each report is an event in the cluster log, and a disk may differ everywhere. */
+    private static final Duration MIN_REPORT_INTERVAL = Duration.ofMinutes(5);
+
     private static final Duration TARGET_DURATION = Duration.ofMillis(500);
     private static final long FIRST_SLICE_BYTES = 16L << 20;
 
@@ -45,13 +48,14 @@ public final class ThrottledComparison {
     }
 
     /**
-     * Compares from this position until the end, the time limit, or the first finding.
+     * Compares from this position until the end, the time limit, or findings that are due.
      *
      * @return where to go on, or empty at the end of the last disk
      */
     public Optional<DiskPosition> run(VmSpec spec, DiskPosition from, Duration timeLimit)
             throws IOException {
         var deadline = TimeMark.after(timeLimit);
+        var reportBy = TimeMark.after(MIN_REPORT_INTERVAL);
         var rest = Duration.ZERO;
         var disks =
                 spec.mirroredDiskIndexes().stream()
@@ -68,9 +72,9 @@ public final class ThrottledComparison {
                                     ? from.offset() / chunkBytes * chunkBytes
                                     : 0;
             while (offset < size) {
-                // A finding is reported at once, but must not buy the next turn a start without
-                // rest.
-                if (!rest(rest) || deadline.hasPassed() || !verification.findings().isEmpty()) {
+                if (!rest(rest)
+                        || deadline.hasPassed()
+                        || (reportBy.hasPassed() && !verification.findings().isEmpty())) {
                     return Optional.of(new DiskPosition(disk, offset));
                 }
                 long length =

@@ -129,12 +129,12 @@ public final class PairQemuArguments {
      * Identifies the primary's second connection to its local disk copy. The quorum node needs its
      * own connection, because it cannot share a connection with the {@code vd} node.
      */
-    public static int diskIndexOfLocalNode(String name) {
-        return Integer.parseInt(name, "own".length(), name.indexOf('.'), 10);
-    }
-
     public static String localNodeName(int diskIndex, Epoch epoch) {
         return "own" + diskIndex + "." + epoch;
+    }
+
+    public static int diskIndexOfLocalNode(String name) {
+        return Integer.parseInt(name, "own".length(), name.indexOf('.'), 10);
     }
 
     public static String replicationNodeName(int diskIndex, Epoch epoch) {

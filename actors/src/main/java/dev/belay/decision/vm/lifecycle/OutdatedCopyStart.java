@@ -19,7 +19,9 @@ final class OutdatedCopyStart {
         var vm = state.vm();
         var server = request.server();
         var refusal =
-                OutdatedCopyEligibility.vmRefusal(state, builder.view())
+                (request.acceptsAsIs()
+                                ? OutdatedCopyEligibility.vmChoiceRefusal(state, builder.view())
+                                : OutdatedCopyEligibility.vmRefusal(state, builder.view()))
                         .or(() ->
                                 (request.acceptsAsIs()
                                                 ? OutdatedCopyEligibility.choiceRefusal(

@@ -18,24 +18,32 @@ public final class OutdatedCopyEligibility {
 
     /** Returns whether the VM keeps its data in mirrored disks, and is not tied to one server. */
     public static boolean appliesTo(Vm vm) {
+        return hasMirroredData(vm) && !vm.spec().isPinnedByLocalDisk();
+    }
+
+    private static boolean hasMirroredData(Vm vm) {
         return vm.diskHistory().hasVmRun()
                 && !vm.upToDateServers().isEmpty()
-                && !vm.spec().isPinnedByLocalDisk()
                 && !OutdatedCopies.disksWithData(vm).isEmpty();
     }
 
     /** Returns why the VM cannot start from any outdated copy now. */
     public static Optional<String> vmRefusal(Present state, ClusterView view) {
+        return state.spec().isPinnedByLocalDisk()
+                ? Optional.of(
+                        "VM '%s' has a local disk, which no other server has a copy of"
+                                .formatted(state.name()))
+                : vmChoiceRefusal(state, view);
+    }
+
+    /** Like {@link #vmRefusal}, for an operator who may also choose an up-to-date copy. */
+    public static Optional<String> vmChoiceRefusal(Present state, ClusterView view) {
         var vm = state.vm();
         if (vm.deleting() || vm.intent().revert().isPresent()) {
             return Optional.of("VM '%s' is being deleted or reverted".formatted(state.name()));
         }
-        if (!appliesTo(vm)) {
-            return Optional.of(
-                    (vm.spec().isPinnedByLocalDisk()
-                                    ? "VM '%s' has a local disk, which no other server has a copy of"
-                                    : "VM '%s' has no mirrored disk with data")
-                            .formatted(state.name()));
+        if (!hasMirroredData(vm)) {
+            return Optional.of("VM '%s' has no mirrored disk with data".formatted(state.name()));
         }
         if (state instanceof VmState.Placing placing) {
             return Optional.of(runningOn(state, placing.candidate()));
@@ -62,6 +70,9 @@ public final class OutdatedCopyEligibility {
 
     /** Like {@link #serverRefusal}, for an operator who may also choose an up-to-date copy. */
     public static Optional<String> choiceRefusal(Vm vm, ServerName server, ClusterView view) {
+        if (vm.spec().isPinnedByLocalDisk() && !vm.upToDateServers().contains(server)) {
+            return Optional.of("the VM's local disk is on another server");
+        }
         if (!isAvailable(server, view)) {
             return Optional.of("the server is not responding");
         }

@@ -192,7 +192,8 @@ public record CopyHealth(
                         servers,
                         ranges,
                         Math.max(result.differingBytes(), remaining.map(Dispute::bytes).orElse(0L)),
-                        result.loser().or(() -> remaining.flatMap(Dispute::loser)));
+                        // Whoever compared a part cannot decide about the rest.
+                        remaining.isPresent() ? remaining.get().loser() : result.loser());
         return with().comparedAt(result.resumeAt().isEmpty() ? Optional.of(at) : comparedAt)
                 .resumeAt(result.resumeAt())
                 .dispute(Optional.of(updated).filter(_ -> !ranges.isEmpty()))
