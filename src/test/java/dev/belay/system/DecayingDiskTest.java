@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import java.util.regex.Pattern;
 import static dev.belay.system.DiskCopiesDriver.BLOCK_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -70,25 +71,46 @@ class DecayingDiskTest {
 
     @Test
     void resyncRewritesUnreadableSectorOfItsSource() throws IOException {
-        var server = vm.primary();
-        var peer = vm.peer();
-        cluster.lab().cutPower(peer);
-        await().atMost(ClusterDriver.TIMEOUT)
-                .ignoreExceptions()
-                .until(() -> cluster.vm("old").path("secondary").isNull());
-        vm.on(server).makeUnreadable(block.offset(), BLOCK_BYTES);
-        // An edit makes the resync compare the whole disk.
-        vm.on(peer).edit(0, 1);
+ long offset = 30 << 20;
+ vm.guest().runShell("yes | dd of=/dev/vda bs=4096 count=1 seek=%d conv=fsync".formatted(offset / BLOCK_BYTES));
+ var bytes = vm.on(vm.primary()).read(offset, BLOCK_BYTES);
+ vm.stop();
+ vm.start();
+ vm.awaitProtected();
+ var server = vm.primary();
 
-        cluster.lab().start(peer);
-        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+ resyncWithUnreadableSector(offset);
 
-        vm.awaitProtected();
-        vm.awaitIncident(began, server, "unreadable");
-        vm.assertIntactEverywhere(block);
-    }
+ vm.awaitProtected();
+ vm.awaitIncident(began, server, "unreadable, and were rewritten.*Check the guest's files");
+ assertThat(vm.on(server).read(offset, BLOCK_BYTES)).isEqualTo(bytes).startsWith('y');
+}
 
-    @Test
+@Test
+void resyncLetsOperatorGiveUpSectorThatMayBeNewer() throws IOException {
+ resyncWithUnreadableSector(block.offset());
+
+ var remedy = Pattern.compile("dd if=.* conv=notrunc");
+ cluster.awaitField("old", "explanation", remedy.pattern());
+ assertThat(vm.read(vm.peer(), block)).isEqualTo(block.bytes());
+ Script.run(remedy.matcher(cluster.vm("old").path("explanation").asText()).results().findFirst().orElseThrow().group().split(" "));
+
+ vm.awaitProtected();
+}
+
+private void resyncWithUnreadableSector(long offset) {
+ var server = vm.primary();
+ var peer = vm.peer();
+ cluster.lab().cutPower(peer);
+ await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().until(() -> cluster.vm("old").path("secondary").isNull());
+ vm.on(server).makeUnreadable(offset, BLOCK_BYTES);
+ // An edit makes the resync read the whole disk.
+ vm.on(peer).edit(0, 1);
+ cluster.lab().start(peer);
+ cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+}
+
+@Test
     void operatorChoosesTheMirrorWhenCopiesDiffer() throws IOException {
         var server = vm.primary();
         vm.on(server).corrupt(block.offset(), 512);
@@ -97,7 +119,7 @@ class DecayingDiskTest {
                 .contains("differ in at least 512 bytes", "--copy-on " + vm.peer());
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.overview().contains("The disk copies of old differ"));
-        assertThat(vm.failing("vm migrate old --to " + vm.peer())).contains("--copy-on");
+        assertThat(vm.failing("vm move old " + vm.peer())).contains("--copy-on");
 
         assertThat(cluster.belay("vm verify old --copy-on " + vm.peer()))
                 .contains("Repaired from the copy on " + vm.peer());

@@ -457,7 +457,9 @@ final class ReplicaStartSequence {
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
         replica.setAwaitingMigration(true);
         try {
-            confined = confinement.shouldConfine();
+            // The mirror's daemon may have a file open that is no longer at its path.
+  replica.copy().requireFilesInPlace();
+  confined = confinement.shouldConfine();
             // The other copy's disk has failed, so it may differ anywhere when it returns.
             for (var map : ChangeTracker.mapsOf(settings, replica.spec()).values()) {
                 map.reset();

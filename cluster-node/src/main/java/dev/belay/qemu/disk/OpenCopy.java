@@ -171,7 +171,15 @@ public final class OpenCopy {
         lock.unlock();
     }
 
-    /** Judges the files without writing anything. A failing disk may allow only that. */
+    /** A worse verdict hides the suspicion. */
+public Optional<String> suspicion() {
+ lock.lock();
+ var suspicion = stamp.suspicion();
+ lock.unlock();
+ return suspicion;
+}
+
+/** Judges the files without writing anything. A failing disk may allow only that. */
     public CopyCheck peek() throws IOException {
         lock.lock();
         try {

@@ -75,7 +75,8 @@ public final class DiskSyncJobs {
      */
     private Optional<String> resyncBitmap = Optional.empty();
 
-    private boolean wereDisksCompared;
+    private Optional<SyncGuard> guard = Optional.empty();
+private boolean wereDisksCompared;
     private PeerChangeMaps.Selection selection =
             PeerChangeMaps.Selection.everything(Optional.empty());
     private BlockJobLimits limits;
@@ -140,7 +141,8 @@ public final class DiskSyncJobs {
                             peerAddress,
                             !diskIndexes.isEmpty(),
                             throwIfAborted);
-            chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
+            this.guard = Optional.of(guard);
+chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
             startJobs(peerAddress, guard.canReadSourceFiles(), progress, throwIfAborted);
         } catch (IOException e) {
             throw new HypervisorException(
@@ -388,7 +390,8 @@ public final class DiskSyncJobs {
                 finishResyncJobs();
                 // Verify that no mirror job failed while the resync jobs were finishing.
                 checkStatus();
-                progress.reportPercent(100);
+   guard.ifPresent(SyncGuard::requireSourceNotDamaged);
+   progress.reportPercent(100);
                 var summary = summarize(status);
                 log.info("{} {}", manifest.replicaId(), summary);
                 return summary;

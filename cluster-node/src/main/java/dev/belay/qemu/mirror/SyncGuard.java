@@ -39,6 +39,7 @@ final class SyncGuard {
     private final Runnable throwIfAborted;
     private final boolean isActive;
     private final CopyCheck source;
+private final Optional<String> sourceSuspicion;
     private final IntactDisks.Offer target;
     private boolean mayHaveRewrittenOlderData;
 
@@ -60,13 +61,23 @@ final class SyncGuard {
         // A guest that runs on its mirror's disks must not wait for the failed local ones.
         this.isActive = copiesDisks && replica.spec().isMirrored();
         this.source = isActive ? replica.copy().onSyncBeginning() : CopyCheck.sound(0);
-        if (source.verdict() == CopyVerdict.DAMAGED) {
-            replica.copy().requireFilesInPlace();
-        }
+        this.sourceSuspicion = isActive ? replica.copy().suspicion() : Optional.empty();
+ requireSourceNotDamaged();
         this.target = isActive ? IntactDisks.readOn(peerAddress) : IntactDisks.Offer.NONE;
     }
 
-    /** Checksums read the disks by their paths, which QEMU's open files may no longer have. */
+    /** Call this again before the target counts as in sync. It may have received zeros. */
+void requireSourceNotDamaged() {
+ try {
+  if (isActive && replica.copy().checkNow().verdict() == CopyVerdict.DAMAGED) {
+   replica.copy().requireFilesInPlace();
+  }
+ } catch (IOException e) {
+  throw new HypervisorException("the VM's own disk copy could not be checked: " + e.getMessage(), true);
+ }
+}
+
+/** Checksums read the disks by their paths, which QEMU's open files may no longer have. */
     boolean canReadSourceFiles() {
         return !source.verdict().isLost();
     }
@@ -77,7 +88,7 @@ final class SyncGuard {
     }
 
     boolean needsFullComparison() {
-        return source.verdict() == CopyVerdict.SUSPECT && !target.disks().isEmpty();
+        return sourceSuspicion.isPresent() && !target.disks().isEmpty();
     }
 
     void requireSourceNotRolledBack(PeerChangeMaps.Selection selection) {
@@ -146,7 +157,7 @@ final class SyncGuard {
                     if (target.disks().contains(disk) && !unexplained.isEmpty()) {
                         throw keepTarget(
                                 "that copy is suspect (%s), and disk '%s' differs where the guest has not written since"
-                                        .formatted(source.reason(), disk));
+                                        .formatted(sourceSuspicion.orElseThrow(), disk));
                     }
                 });
     }

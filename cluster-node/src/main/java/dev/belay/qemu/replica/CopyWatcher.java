@@ -37,7 +37,7 @@ public final class CopyWatcher implements CopyListener {
 
     private static final int CHECKS_PER_STAMP = 15;
 
-    /** A bad verdict is then repeated at this many checks' distance, and anything else no more. */
+    /** A bad verdict is then repeated at this many checks' distance, and an incident no more. */
     private static final int MAX_CHECKS_BETWEEN_REPEATS = 32;
 
     /** A hung disk must not delay the cleanup. */
@@ -176,19 +176,16 @@ public final class CopyWatcher implements CopyListener {
 
     private void repeatReports() {
         for (var repeat : repeats) {
-            repeat.checks++;
-            if (Integer.bitCount(repeat.checks) == 1
-                    || repeat.checks % MAX_CHECKS_BETWEEN_REPEATS == 0) {
-                send(repeat.report);
-            }
-        }
-        repeats.removeIf(repeat ->
-                repeat.checks >= MAX_CHECKS_BETWEEN_REPEATS
-                        && !(repeat.report instanceof VmInput.CopyChecked checked
-                                && checked.check().verdict() != CopyVerdict.SOUND));
-    }
+  repeat.checks++;
+  boolean isBadVerdict = repeat.report instanceof VmInput.CopyChecked checked && checked.check().verdict() != CopyVerdict.SOUND;
+  if (Integer.bitCount(repeat.checks) == 1 || (isBadVerdict && repeat.checks % MAX_CHECKS_BETWEEN_REPEATS == 0)) {
+   send(repeat.report);
+  }
+ }
+ repeats.removeIf(repeat -> repeat.checks >= MAX_CHECKS_BETWEEN_REPEATS && !(repeat.report instanceof VmInput.CopyChecked));
+}
 
-    private void sendAndRepeat(VmInput.CopyReport report) {
+private void sendAndRepeat(VmInput.CopyReport report) {
         repeats.add(new Repeat(report));
         send(report);
     }
@@ -231,7 +228,12 @@ public final class CopyWatcher implements CopyListener {
         return check;
     }
 
-    private OpenCopy withSuspicion(OpenCopy open) {
+    /** Returns why the copy is suspect, even if it is also unlinked. This blocks. */
+public Optional<String> suspicion() {
+ return copy.flatMap(open -> withSuspicion(open).suspicion());
+}
+
+private OpenCopy withSuspicion(OpenCopy open) {
         pendingSuspicion.ifPresent(open::markSuspect);
         return open;
     }
