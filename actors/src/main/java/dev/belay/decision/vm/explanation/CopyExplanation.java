@@ -6,6 +6,7 @@ import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.VmName;
+import java.util.Comparator;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -41,7 +42,10 @@ public final class CopyExplanation {
                 .formatted(dispute.servers().getFirst(), dispute.servers().getLast(), vm);
     }
 
-    /** Returns the report of a running VM's copy that counts as up to date, but is lost. */
+    /**
+     * Returns the report of a running VM's copy that counts as up to date, but is lost. An unlinked
+     * one comes first, because stopping the VM would destroy its data.
+     */
     static Optional<CopyHealth.Copy> lostCopyInUse(VmState state) {
         if (!(state instanceof Present present) || ReplicaIds.isDownOrFailingOver(present)) {
             return Optional.empty();
@@ -52,7 +56,7 @@ public final class CopyExplanation {
                 .filter(replica -> present.vm().upToDateServers().contains(replica.server()))
                 .filter(replica -> health.checkOf(replica).verdict().isLost())
                 .flatMap(replica -> health.copyOn(replica.server()).stream())
-                .findFirst();
+                .min(Comparator.comparing(copy -> copy.check().verdict()));
     }
 
     /** Returns what to do if every up-to-date copy is lost, so that Belay cannot repair it. */

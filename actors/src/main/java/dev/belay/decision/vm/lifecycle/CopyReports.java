@@ -5,12 +5,16 @@ import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Records what the servers find out about the copies of a VM's disks. {@link DamagedCopies} acts on
@@ -47,6 +51,9 @@ final class CopyReports {
                         .isPresent()) {
             return VmDecisionBuilder.ignored("the report is outdated or contains no change");
         }
+        if (wouldAuthorizeStart(builder.state(), report)) {
+            return VmDecisionBuilder.ignored("the starting replica judges the copy itself");
+        }
         builder.addEvent(new VmEvent.CopyChecked(builder.at(), replica, report.sequence(), check));
         if (check.verdict() != CopyVerdict.SOUND
                 && !check.hasSameFinding(health.checkOn(replica.server()))) {
@@ -54,7 +61,45 @@ final class CopyReports {
                     new VmEvent.CopyIncidentRecorded(
                             builder.at(), report.sequence(), replica.server(), describe(check)));
         }
+        if (builder.state() instanceof VmState.Placing placing
+                && placing.candidate().equals(replica.server())
+                && check.verdict().isWorseThan(health.rankOf(replica.server()))
+                && VmPlacement.hasBetterCopy(placing.vm(), replica.server())) {
+            builder.addAction(new VmAction.Release(replica.server(), placing.vm().epoch().next()));
+            return VmPlacement.placeOrStop(builder, placing.refusals()).build();
+        }
         return DamagedCopies.react(builder).build();
+    }
+
+    /**
+     * A repeated start command would carry the suspicion, as if it had been placed in that
+     * knowledge.
+     */
+    private static boolean wouldAuthorizeStart(VmState state, VmInput.CopyChecked report) {
+        return report.check().verdict() == CopyVerdict.SUSPECT
+                && state instanceof VmState.Starting starting
+                && starting.replicaId().server().equals(report.replicaId().server())
+                && starting.replicaId().epoch().isAfter(report.replicaId().epoch());
+    }
+
+    /**
+     * A sync ends the doubt about its source, but compares it only with the target. Any other copy
+     * may be the better one, even if its server's reports were lost. The verdict UNLINKED can hide
+     * a suspicion.
+     */
+    static void keepRivals(VmDecisionBuilder builder, ServerName source, ServerName target) {
+        var health = builder.vm().copyHealth();
+        var rivals =
+                health.checkOn(source).verdict() == CopyVerdict.SOUND
+                        ? health.dispute().stream().flatMap(dispute -> dispute.servers().stream())
+                        : Stream.concat(
+                                builder.view().servers().stream().map(ClusterView.ServerView::name),
+                                health.copies().stream().map(CopyHealth.Copy::server));
+        rivals.distinct()
+                .filter(server -> !server.equals(source) && !server.equals(target))
+                .filter(server -> !health.kept().contains(server))
+                .forEachOrdered(
+                        server -> builder.addEvent(new VmEvent.CopyKept(builder.at(), server)));
     }
 
     /** A revert, or an operator's choice of a copy, disowns what earlier replicas had open. */

@@ -107,8 +107,9 @@ final class DamagedCopies {
     }
 
     /**
-     * A VM that also has other kinds of disks cannot borrow the mirror's. It migrates while its
-     * open file still has the data, and restarts otherwise.
+     * A VM that also has other kinds of disks cannot borrow the mirror's. It migrates if its open
+     * file is merely unlinked. Otherwise it restarts, because a migration would sync the worse copy
+     * over the mirror.
      */
     private static VmDecisionBuilder leaveOwnCopy(
             VmDecisionBuilder builder, Running state, String reason) {
@@ -121,8 +122,11 @@ final class DamagedCopies {
         if (PairEligibility.areAllDisksMirrored(vm)) {
             return BorrowedDisks.borrowDisks(builder, state.replicaId(), mirror, reason);
         }
-        return verdictOf(vm, state.replicaId()) == CopyVerdict.DAMAGED
-                ? VmRecovery.killForRestart(builder, state.replicaId(), reason, true)
-                : VmMigration.beginIfPossible(builder, state, mirror.server());
+        return switch (verdictOf(vm, state.replicaId())) {
+            case DAMAGED -> VmRecovery.killForRestart(builder, state.replicaId(), reason, true);
+            case UNLINKED -> VmMigration.beginIfPossible(builder, state, mirror.server());
+            case SOUND, SUSPECT ->
+                    VmRecovery.shutDownToRestartElsewhere(builder, state.replicaId(), reason);
+        };
     }
 }

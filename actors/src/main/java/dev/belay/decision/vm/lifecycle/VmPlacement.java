@@ -16,6 +16,7 @@ import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.Comparator;
@@ -88,6 +89,12 @@ final class VmPlacement {
                 : builder.addAction(new VmAction.ScheduleBackOffEnd(retryDelay(vm), vm.epoch()));
     }
 
+    static boolean hasBetterCopy(Vm vm, ServerName server) {
+        var health = vm.copyHealth();
+        return vm.upToDateServers().stream()
+                .anyMatch(other -> health.rankOf(server).isWorseThan(health.rankOf(other)));
+    }
+
     /** Returns the best server whose copy of the disks has this verdict (safety rule 47). */
     private static Optional<ServerView> findCandidate(
             Vm vm,
@@ -97,8 +104,7 @@ final class VmPlacement {
             boolean placeImmediately) {
         var servers =
                 ServerEligibility.rankServers(vm.spec(), view)
-                        .filter(server ->
-                                vm.copyHealth().checkOn(server.name()).verdict() == verdict)
+                        .filter(server -> vm.copyHealth().rankOf(server.name()) == verdict)
                         .toList();
         return servers.stream()
                 .filter(server ->

@@ -331,7 +331,8 @@ public final class VmRecovery {
             return placeElsewhere(builder, lastReplicaId, reasonToLeave.get());
         }
         // New hardware needs its own reservation, and may not fit this server.
-        if (PendingChanges.isDue(builder.vm()) || hasBetterCopy(builder, lastReplicaId)) {
+        if (PendingChanges.isDue(builder.vm())
+                || VmPlacement.hasBetterCopy(builder.vm(), lastReplicaId.server())) {
             return placeAnywhere(builder, lastReplicaId);
         }
         return VmPlacement.grantStart(
@@ -341,13 +342,6 @@ public final class VmRecovery {
                         builder.vm().epoch().next(),
                         lastReplicaId.server(),
                         lastReplicaId.incarnation()));
-    }
-
-    private static boolean hasBetterCopy(VmDecisionBuilder builder, ReplicaId lastReplicaId) {
-        var health = builder.vm().copyHealth();
-        var verdict = health.checkOn(lastReplicaId.server()).verdict();
-        return builder.vm().upToDateServers().stream()
-                .anyMatch(server -> verdict.isWorseThan(health.checkOn(server).verdict()));
     }
 
     private static VmDecisionBuilder placeAnywhere(

@@ -114,6 +114,15 @@ public record CopyHealth(
                 .orElseGet(() -> CopyCheck.sound(0));
     }
 
+    /** Returns the verdict by which placement ranks a copy. One that lost a dispute is suspect. */
+    public CopyVerdict rankOf(ServerName server) {
+        var verdict = checkOn(server).verdict();
+        return verdict == CopyVerdict.SOUND
+                        && dispute.flatMap(Dispute::loser).equals(Optional.of(server))
+                ? CopyVerdict.SUSPECT
+                : verdict;
+    }
+
     public ExpectedCopy expectedOn(ServerName server) {
         var check = checkOn(server);
         return new ExpectedCopy(
@@ -149,25 +158,6 @@ public record CopyHealth(
 
     CopyHealth keeping(ServerName server) {
         return withKept(Stream.concat(kept.stream(), Stream.of(server)).distinct().toList());
-    }
-
-    /**
-     * A sync ends the doubt about its source, but only the target is compared with it. Any other
-     * copy may be the better one, and must be kept from then on.
-     */
-    CopyHealth beforeSync(ServerName source, ServerName target) {
-        var rivals =
-                checkOn(source).verdict() == CopyVerdict.SUSPECT
-                        ? copies.stream().map(Copy::server)
-                        : dispute.stream().flatMap(open -> open.servers().stream());
-        var health = this;
-        for (var server : rivals.toList()) {
-            health =
-                    server.equals(source) || server.equals(target)
-                            ? health
-                            : health.keeping(server);
-        }
-        return health;
     }
 
     CopyHealth afterSync(ServerName target) {
@@ -209,6 +199,25 @@ public record CopyHealth(
                 Stream.concat(incidents.stream(), Stream.of(incident))
                         .skip(Math.max(0, incidents.size() + 1 - MAX_INCIDENTS))
                         .toList());
+    }
+
+    /** Disowns the other copies. The chosen one keeps its counter, which reveals a rollback. */
+    CopyHealth afterChoice(ServerName server, boolean acceptsAsIs) {
+        var copy =
+                copyOn(server)
+                        .map(known ->
+                                acceptsAsIs
+                                        ? new Copy(
+                                                server,
+                                                known.epoch(),
+                                                known.sequence(),
+                                                CopyCheck.sound(known.check().counter()))
+                                        : known);
+        return withoutCopies()
+                .with()
+                .copies(copy.stream().toList())
+                .chosen(Optional.of(server).filter(_ -> acceptsAsIs))
+                .build();
     }
 
     /** Forgets the copies, because the VM has disowned them. */

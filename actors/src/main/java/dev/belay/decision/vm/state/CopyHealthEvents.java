@@ -22,14 +22,13 @@ final class CopyHealthEvents {
             case VmEvent.CopyIncidentRecorded(var at, var id, var server, var description) ->
                     health.withIncident(
                             new CopyHealth.Incident(id, at, server, description, false));
-            case VmEvent.PairGranted(_, var primary, var secondary) when syncsDisks ->
-                    health.beforeSync(primary.server(), secondary.server());
+
             case VmEvent.MirrorReached reached -> health.afterSync(reached.mirror().server());
             case VmEvent.LockstepReached reached -> health.afterSync(reached.secondary().server());
             case VmEvent.SoloGranted solo when syncsDisks && before instanceof Syncing ->
                     health.afterSync(solo.winner().server());
             case VmEvent.OutdatedCopyChosen(_, var server, _, var acceptsAsIs) ->
-                    health.withoutCopies().withChosen(Optional.of(server).filter(_ -> acceptsAsIs));
+                    health.afterChoice(server, acceptsAsIs);
             case VmEvent.VmReverted _ -> health.withoutCopies();
             case VmEvent.VmStarted _ -> health.withChosen(Optional.empty());
             default -> health;
