@@ -1,5 +1,13 @@
 package dev.belay.decision;
 
+import static dev.belay.decision.CopySamples.LOCKSTEP;
+import static dev.belay.decision.CopySamples.MIRRORED;
+import static dev.belay.decision.CopySamples.RANGE;
+import static dev.belay.decision.CopySamples.STOPPED;
+import static dev.belay.decision.CopySamples.WITH_SHARED_DISK;
+import static dev.belay.decision.CopySamples.check;
+import static dev.belay.decision.CopySamples.withDispute;
+import static dev.belay.decision.CopySamples.withVerdicts;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
@@ -126,6 +134,7 @@ class StateInputMatrixTest {
             }
         }
         states.addAll(pairStates());
+        states.addAll(unsoundStates());
         return states.stream().distinct().toList();
     }
 
@@ -205,6 +214,43 @@ class StateInputMatrixTest {
         return states;
     }
 
+    private static List<VmState> unsoundStates() {
+        var states = new ArrayList<VmState>();
+        for (var state : List.of(MIRRORED, WITH_SHARED_DISK, LOCKSTEP, STOPPED)) {
+            states.add(withVerdicts(state, CopyVerdict.DAMAGED, CopyVerdict.SUSPECT));
+            states.add(withVerdicts(state, CopyVerdict.UNLINKED, CopyVerdict.DAMAGED));
+            states.add(withDispute(state, Optional.of(ALPHA)));
+        }
+        return states;
+    }
+
+    private static List<VmInput> copyInputs() {
+        var inputs = new ArrayList<VmInput>();
+        for (var replica : REPLICA_IDS.subList(0, 3)) {
+            for (var verdict : CopyVerdict.values()) {
+                inputs.add(new VmInput.CopyChecked(replica, 2, check(verdict)));
+            }
+        }
+        for (var server : List.of(ALPHA, BETA)) {
+            inputs.add(
+                    new VmInput.CopiesCompared(
+                            ALPHA_REPLICA,
+                            BETA_REPLICA,
+                            new CopyComparison(
+                                    DiskPosition.START,
+                                    Optional.empty(),
+                                    List.of(RANGE),
+                                    1,
+                                    Optional.of(server),
+                                    false)));
+            inputs.add(
+                    new VmInput.StartFromOutdatedCopy(server, EPOCH_7, EPOCH_8, MIRROR_SPEC, true));
+        }
+        inputs.add(new VmInput.CopyMustBeKept(ALPHA_REPLICA, BETA_REPLICA, "reason"));
+        inputs.add(new VmInput.CopyIncident(1, BETA, "description"));
+        return inputs;
+    }
+
     private static List<VmInput> pairInputs() {
         var inputs = new ArrayList<VmInput>();
         inputs.add(new VmInput.Switchover());
@@ -246,6 +292,7 @@ class StateInputMatrixTest {
 
     static List<VmInput> vmInputs() {
         var inputs = new ArrayList<VmInput>(pairInputs());
+        inputs.addAll(copyInputs());
         for (boolean flag : List.of(true, false)) {
             inputs.add(new VmInput.Create(SPEC, flag));
             inputs.add(new VmInput.Create(LOCKSTEP_SPEC, flag));

@@ -1,5 +1,7 @@
 package dev.belay.decision;
 
+import static dev.belay.decision.CopySamples.check;
+import static dev.belay.decision.CopySamples.difference;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
@@ -56,8 +58,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * invariants. Each walk ends in a healthy cluster, where the state must converge. Going solo means
  * that one replica of a pair (the winner) continues alone.
  *
- * <p>Successive seed ranges add spec changes, disk changes and disk jobs. Rerun one seed with
- * {@code -Dseed=N}.
+ * <p>Successive seed ranges add spec changes, disk changes, disk jobs and reports about disk
+ * copies. Rerun one seed with {@code -Dseed=N}.
  */
 class WalkTest {
     private static final int BASIC_WALKS = 800;
@@ -67,6 +69,8 @@ class WalkTest {
     private static final int DISK_CHANGE_WALKS = 400;
 
     private static final int FIRST_DISK_JOB_SEED = 10_000;
+
+    private static final int FIRST_COPY_REPORT_SEED = 1_000_000;
 
     private static final int RANDOM_STEPS = 200;
     private static final int MAX_RECOVERY_STEPS = 150;
@@ -134,6 +138,70 @@ class WalkTest {
         assertThat(List.of("Running", "Pairing", "Syncing", "Lockstep", "GoingSolo"))
                 .allMatch(state ->
                         transitions.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
+    }
+
+    @Test
+    void vmConvergesOnceItsCopiesAreSound() {
+        var transitions = new TreeSet<String>();
+        LongStream.range(0, Long.getLong("walks", 200))
+                .forEach(i -> walkVm(FIRST_COPY_REPORT_SEED + 2 * i + 1, transitions));
+
+        assertThat(List.of("Placing", "Starting", "Running", "Syncing", "Lockstep"))
+                .allMatch(
+                        state -> transitions.contains("%1$s -CopyChecked-> %1$s".formatted(state)));
+        assertThat(transitions)
+                .contains(
+                        "Lockstep -CopiesCompared-> Lockstep",
+                        "Running -LocalDisksOutdated-> Running",
+                        "Stopped -DesiredStateChanged-> Waiting",
+                        "Waiting -OutdatedCopyChosen-> Waiting");
+    }
+
+    private static VmInput randomCopyInput(
+            RandomGenerator random, VmState.Present state, int sequence) {
+        var vm = state.vm();
+        var primary =
+                ReplicaIds.current(state)
+                        .orElse(new ReplicaId(WEB, vm.epoch(), ALPHA, Samples.INCARNATION_2));
+        var peer =
+                ReplicaIds.secondary(state)
+                        .orElse(new ReplicaId(WEB, vm.epoch(), BETA, Samples.INCARNATION_1));
+        var replica = random.nextBoolean() ? primary : peer;
+        return switch (random.nextInt(8)) {
+            case 0 -> new VmInput.CopyMustBeKept(primary, peer, "reason");
+            case 1 -> new VmInput.CopyIncident(sequence, replica.server(), "description");
+            case 2 ->
+                    new VmInput.CopiesCompared(
+                            primary,
+                            peer,
+                            difference(
+                                    Optional.of(replica.server())
+                                            .filter(_ -> random.nextBoolean())));
+            case 3 ->
+                    new VmInput.StartFromOutdatedCopy(
+                            replica.server(), vm.epoch(), vm.epoch(), vm.spec(), true);
+            default ->
+                    new VmInput.CopyChecked(
+                            replica,
+                            sequence - random.nextInt(10),
+                            check(
+                                    CopyVerdict.values()[
+                                            random.nextInt(CopyVerdict.values().length)]));
+        };
+    }
+
+    /** Returns a report that makes an unsound copy sound, if there is one. */
+    private static Optional<VmInput> soundReport(VmState.Present state) {
+        return state.vm().copyHealth().copies().stream()
+                .filter(copy -> copy.check().verdict() != CopyVerdict.SOUND)
+                .filter(copy -> copy.epoch().isAfter(state.vm().diskHistory().predecessorEpoch()))
+                .<VmInput>map(copy ->
+                        new VmInput.CopyChecked(
+                                new ReplicaId(
+                                        WEB, copy.epoch(), copy.server(), Samples.INCARNATION_1),
+                                copy.sequence() + 1,
+                                CopyCheck.sound(0)))
+                .findFirst();
     }
 
     private static VmInput randomDiskJobOrUndoRevert(
@@ -215,6 +283,11 @@ class WalkTest {
                     && state instanceof VmState.Present present
                     && random.nextInt(6) == 0) {
                 input = randomDiskJobOrUndoRevert(random, present);
+            }
+            if (seed >= FIRST_COPY_REPORT_SEED
+                    && state instanceof VmState.Present present
+                    && random.nextInt(6) == 0) {
+                input = randomCopyInput(random, present, step);
             }
             state = applyInput(state, randomContext(random), input, history, transitions);
         }
@@ -309,6 +382,22 @@ class WalkTest {
 
     /** Returns the input that a healthy cluster would deliver next. */
     private static VmInput nextHealthyInput(VmState state) {
+        if (state instanceof VmState.Present present && soundReport(present).isPresent()) {
+            return soundReport(present).orElseThrow();
+        }
+        // The migration to a disk lender is retried by a timer, and ends with a report of its own.
+        if (state instanceof VmState.Running s
+                && s.vm().diskLender().filter(WalkTest::isOnLiveServer).isPresent()
+                && isOnLiveServer(s.replicaId())
+                && s.vm().pairingAttempts().failures() > 0) {
+            return new VmInput.BackOffElapsed(s.vm().epoch());
+        }
+        if (state instanceof VmState.Syncing s
+                && s.vm().diskLender().isPresent()
+                && isOnLiveServer(s.primary())
+                && isOnLiveServer(s.secondary())) {
+            return new VmInput.GuestMemorySent(s.primary(), s.secondary());
+        }
         if (state instanceof VmState.Present present
                 && !present.vm().terminatingReplicas().isEmpty()) {
             var replicaId = present.vm().terminatingReplicas().getFirst();

@@ -223,6 +223,19 @@ public final class VmDecisionInvariants {
                             .as("a reverted VM must not own an old disk copy")
                             .isFalse();
                 }
+                case VmEvent.OutdatedCopyChosen chosen -> {
+                    assertThat(activeReplicaId).isEmpty();
+                    assertThat(upToDateServers(state)).containsExactly(chosen.server());
+                }
+                case VmEvent.CopyChecked _,
+                        VmEvent.CopyKept _,
+                        VmEvent.CopiesCompared _,
+                        VmEvent.CopyIncidentRecorded _ -> {
+                    assertThat(upToDateServers(state))
+                            .as("%s must outdate nothing", event)
+                            .isEqualTo(upToDateServers(previousState));
+                    assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(previousEpoch);
+                }
                 case VmEvent.DiskGrowthEnded _ -> assertThat(upToDateServers(state)).hasSize(1);
                 case VmEvent.FailoverEnded(_, var report) -> {
                     assertThat(report.steps()).isNotEmpty();

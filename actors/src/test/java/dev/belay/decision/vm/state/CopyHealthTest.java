@@ -1,0 +1,178 @@
+package dev.belay.decision.vm.state;
+
+import static dev.belay.decision.CopySamples.MIRRORED;
+import static dev.belay.decision.CopySamples.RANGE;
+import static dev.belay.decision.CopySamples.STOPPED;
+import static dev.belay.decision.CopySamples.afterEvents;
+import static dev.belay.decision.CopySamples.check;
+import static dev.belay.decision.CopySamples.difference;
+import static dev.belay.decision.CopySamples.withDispute;
+import static dev.belay.decision.CopySamples.withVerdicts;
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.replicaId;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyComparison;
+import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.DiskPosition;
+import dev.belay.decision.ExpectedCopy;
+import dev.belay.decision.SyncStage;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class CopyHealthTest {
+    private static final List<ServerName> SERVERS = List.of(ALPHA, BETA);
+    private static final CopyHealth DISPUTED =
+            CopyHealth.UNKNOWN.afterComparison(NOW, SERVERS, difference(Optional.of(BETA)));
+
+    private static CopyComparison noDifference(long from, Optional<Long> to, boolean isAllClear) {
+        return new CopyComparison(
+                new DiskPosition("root", from),
+                to.map(offset -> new DiskPosition("root", offset)),
+                List.of(),
+                0,
+                Optional.empty(),
+                isAllClear);
+    }
+
+    @Test
+    void refusalKeepsExpectedCounter() {
+        var health =
+                CopyHealth.UNKNOWN
+                        .afterCheck(NOW, ALPHA_REPLICA, 1, CopyCheck.sound(9))
+                        .afterCheck(
+                                NOW,
+                                ALPHA_REPLICA,
+                                2,
+                                new CopyCheck(0, CopyVerdict.SUSPECT, "edited"));
+
+        assertThat(health.expectedOn(ALPHA))
+                .isEqualTo(new ExpectedCopy(9, Optional.of("edited"), false, false, List.of()));
+        assertThat(health.expectedOn(BETA)).isEqualTo(ExpectedCopy.UNKNOWN);
+    }
+
+    @Test
+    void damageConcernsOnlyItsReplicaAndIsNotSentBack() {
+        var health =
+                CopyHealth.UNKNOWN.afterCheck(NOW, ALPHA_REPLICA, 1, check(CopyVerdict.DAMAGED));
+
+        assertThat(health.checkOf(ALPHA_REPLICA).verdict()).isEqualTo(CopyVerdict.DAMAGED);
+        assertThat(health.checkOf(replicaId(EPOCH_8, ALPHA, INCARNATION_2)).verdict())
+                .isEqualTo(CopyVerdict.SOUND);
+        assertThat(health.expectedOn(ALPHA).suspicion()).isEmpty();
+    }
+
+    @Test
+    void disputeStaysUntilItsRangeIsComparedAgain() {
+        var later = NOW.plusSeconds(1);
+        var partial =
+                DISPUTED.afterComparison(
+                        later, SERVERS, noDifference(0, Optional.of(4100L), false));
+        var rest =
+                partial.afterComparison(
+                        later, SERVERS, noDifference(4100, Optional.empty(), false));
+
+        assertThat(partial.dispute()).isEqualTo(DISPUTED.dispute());
+        assertThat(partial.resumeAt()).contains(new DiskPosition("root", 4100));
+        assertThat(partial.comparedAt()).contains(NOW);
+        assertThat(rest.comparedAt()).contains(later);
+        assertThat(rest.expectedOn(BETA).disputed()).containsExactly(RANGE);
+        assertThat(rest.expectedOn(GAMMA).disputed()).isEmpty();
+        assertThat(
+                        rest.afterComparison(
+                                        later,
+                                        SERVERS,
+                                        noDifference(4096, Optional.of(4608L), false))
+                                .dispute())
+                .isEmpty();
+    }
+
+    @Test
+    void completedSyncEndsDisputeAndReleasesOnlyItsTarget() {
+        var state = withDispute(MIRRORED, Optional.empty());
+        var kept =
+                afterEvents(
+                        state, new VmEvent.CopyKept(NOW, BETA), new VmEvent.CopyKept(NOW, GAMMA));
+        var syncing =
+                new VmState.Syncing(
+                        kept.vm().withoutMirror(),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA,
+                        SyncStage.MIRROR,
+                        0);
+
+        for (var event :
+                List.of(
+                        new VmEvent.MirrorReached(NOW, ALPHA_REPLICA, BETA_REPLICA),
+                        new VmEvent.LockstepReached(NOW, ALPHA_REPLICA, BETA_REPLICA),
+                        new VmEvent.SoloGranted(NOW, BETA_REPLICA, ALPHA_REPLICA, "moved"))) {
+            var health = CopyHealthEvents.apply(syncing, event);
+            assertThat(health.kept()).containsExactly(GAMMA);
+            assertThat(health.dispute()).isEmpty();
+        }
+    }
+
+    @Test
+    void migrationToDiskLenderKeepsDispute() {
+        var vm = withDispute(MIRRORED, Optional.of(ALPHA)).vm().withDisksBorrowedFrom(BETA_REPLICA);
+        var migrating =
+                new VmState.Syncing(vm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 0);
+        var moved = new VmEvent.SoloGranted(NOW, BETA_REPLICA, ALPHA_REPLICA, "moved");
+
+        assertThat(CopyHealthEvents.apply(migrating, moved).expectedOn(ALPHA).disputed())
+                .containsExactly(RANGE);
+    }
+
+    @Test
+    void choiceKeepsOnlyCounterOfChosenCopy() {
+        var health =
+                withVerdicts(STOPPED, CopyVerdict.SUSPECT, CopyVerdict.DAMAGED)
+                        .vm()
+                        .copyHealth()
+                        .keeping(BETA);
+
+        assertThat(health.afterChoice(ALPHA, true).expectedOn(ALPHA))
+                .isEqualTo(new ExpectedCopy(5, Optional.empty(), true, false, List.of()));
+        assertThat(health.afterChoice(ALPHA, false).expectedOn(ALPHA))
+                .isEqualTo(health.expectedOn(ALPHA));
+        assertThat(health.afterChoice(ALPHA, true).expectedOn(BETA))
+                .isEqualTo(ExpectedCopy.UNKNOWN);
+    }
+
+    /** An earlier release must be able to store the state of a VM without reports. */
+    @Test
+    void staysUnknownWithoutReports() {
+        assertThat(CopyHealth.UNKNOWN.afterChoice(ALPHA, false).afterSync(BETA))
+                .isEqualTo(CopyHealth.UNKNOWN);
+    }
+
+    @Test
+    void keepsLatestIncidentsUntilAllClearAcknowledgesThem() {
+        var health = CopyHealth.UNKNOWN;
+        for (long id = 1; id <= 12; id++) {
+            health = health.withIncident(new CopyHealth.Incident(id, NOW, ALPHA, "text", false));
+        }
+
+        assertThat(health.incidents())
+                .extracting(CopyHealth.Incident::id)
+                .hasSize(10)
+                .startsWith(3L)
+                .endsWith(12L);
+        for (boolean isAllClear : List.of(true, false)) {
+            var compared = noDifference(0, Optional.empty(), isAllClear);
+            assertThat(health.afterComparison(NOW, SERVERS, compared).incidents())
+                    .extracting(CopyHealth.Incident::isAcknowledged)
+                    .containsOnly(isAllClear);
+        }
+    }
+}
