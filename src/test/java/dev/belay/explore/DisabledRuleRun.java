@@ -44,6 +44,7 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
                         .withFenceAgentsAndSharedDisks(
                                 config.hasFenceAgents(), config.hasSharedDisks())
                         .withMirrors(config.mirrored())
+                        .withDamage(config.allowsDamage())
                         .withOperatorChanges(config.allowsOperatorChanges());
         assertThat(new RandomWalk(withAllRules, seed).run(walkSteps)).isEmpty();
         return new DisabledRuleRun(config, violation.get());

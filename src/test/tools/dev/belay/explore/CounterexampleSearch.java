@@ -27,7 +27,8 @@ final class CounterexampleSearch {
     private CounterexampleSearch() {}
 
     static WorldConfig mirroredConfig(Set<Rule> disabledRules) {
-        return WorldConfig.mirrored(2, 1, disabledRules);
+        return WorldConfig.mirrored(2, 1, disabledRules)
+                .withDamage(disabledRules.stream().anyMatch(Rule::concernsDamage));
     }
 
     /**
@@ -85,6 +86,10 @@ final class CounterexampleSearch {
                 totalStepCount,
                 violation.message(),
                 trace.checksLiveness() ? trace : trace.shortened(violation.message()));
+    }
+
+    static List<Rule> damageRules() {
+        return Arrays.stream(Rule.values()).filter(Rule::concernsDamage).toList();
     }
 
     static List<Rule> mirrorRules() {

@@ -129,6 +129,11 @@ final class DiskCopyModel {
         directories.putIfAbsent(location, new Directory(epoch, false, false, false));
     }
 
+    boolean isDisowned(int server, int vm) {
+        var directory = directories.get(new Location(server, vm));
+        return directory != null && directory.mustBeKept();
+    }
+
     Optional<Epoch> firstEpochIfComplete(int server, int vm) {
         return Optional.ofNullable(directories.get(new Location(server, vm)))
                 .filter(_ -> copies[server][vm] != null)

@@ -57,6 +57,8 @@ final class EnabledSteps {
                     WRITE,
                     RESTORE_LINK,
                     LIMIT_MESSAGES,
+                    CHECK_COPY,
+                    BACK_UP_COPY,
                     EXIT_MAINTENANCE,
                     ARM ->
                     false;
@@ -89,6 +91,12 @@ final class EnabledSteps {
                     CUT_LINK,
                     PARTITION,
                     ENTER_MAINTENANCE,
+                    TRUNCATE_COPY,
+                    DELETE_COPY,
+                    EDIT_COPY,
+                    ROLL_BACK_COPY,
+                    ROLL_BACK_SERVER,
+                    CHOOSE_COPY,
                     SET_LEASE_DURATION,
                     DISARM ->
                     true;
@@ -139,6 +147,10 @@ final class EnabledSteps {
                 add(Verb.COMPLETE_OPERATION, serverIndex, workIndex, 0);
             }
             add(Verb.REPORT_REACHABLE, serverIndex);
+            for (int vm = 0; vm < world.vmCopies.size(); vm++) {
+                add(Verb.CHECK_COPY, serverIndex, vm, 1);
+                add(Verb.BACK_UP_COPY, serverIndex, vm);
+            }
             add(Verb.POWER_ON, serverIndex);
             add(Verb.CONFIRM_OFF, serverIndex);
             if (world.maintenance(serverIndex).isPresent()) {
@@ -284,6 +296,18 @@ final class EnabledSteps {
         add(Verb.REPORT_UNREACHABLE, serverIndex, 0, AppendOutcome.DELAYED.ordinal());
         add(Verb.POWER_OFF, serverIndex);
         add(Verb.LEAVE, serverIndex);
+        for (int vm = 0; vm < world.vmCopies.size(); vm++) {
+            for (var verb :
+                    List.of(
+                            Verb.TRUNCATE_COPY,
+                            Verb.DELETE_COPY,
+                            Verb.EDIT_COPY,
+                            Verb.ROLL_BACK_COPY,
+                            Verb.ROLL_BACK_SERVER,
+                            Verb.CHOOSE_COPY)) {
+                add(verb, serverIndex, vm);
+            }
+        }
         if (world.config.allowsOperatorChanges()) {
             add(Verb.SET_LEASE_DURATION, serverIndex, 0);
             add(Verb.SET_LEASE_DURATION, serverIndex, 1);

@@ -72,8 +72,13 @@ final class EntityRuntime {
                             world.wallTime(), world.nodeName(entity.node), world.view);
             switch (VmStateMachine.decide(
                     state, context, overstateProofIfRuleDisabled(state, (VmInput) input))) {
-                case Decision.Accepted<VmEvent, VmAction>(var events, var actions) ->
-                        persistAndAct(entity, input, List.copyOf(events), actions, outcome);
+                case Decision.Accepted<VmEvent, VmAction>(var events, var actions) -> {
+                    if (config.allowsDamage()) {
+                        CopyInvariants.onDecision(
+                                world, entity.entityId.index(), state, input, events);
+                    }
+                    persistAndAct(entity, input, List.copyOf(events), actions, outcome);
+                }
                 case Decision.Ignored<VmEvent, VmAction> _ -> {}
                 case Decision.Rejected<VmEvent, VmAction>(_, var reason) ->
                         world.trace(

@@ -53,6 +53,13 @@ final class EntityStateKeys {
         return withVm(state, vm.withDiskState(vm.diskState().withUpToDateServers(servers)));
     }
 
+    static VmState withoutLostCopies(VmState.Present state) {
+        var vm = state.vm();
+        var servers = new HashSet<>(vm.upToDateServers());
+        servers.removeIf(server -> vm.copyHealth().checkOn(server).verdict().isLost());
+        return withVm(state, vm.withDiskState(vm.diskState().withUpToDateServers(servers)));
+    }
+
     private static Vm withoutDiagnostics(Vm vm) {
         Optional<Failover> failover =
                 vm.failover()

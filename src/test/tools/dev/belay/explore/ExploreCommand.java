@@ -129,6 +129,12 @@ public final class ExploreCommand implements Callable<Integer> {
                     "Occasionally change the servers' lease terms and disarm automatic failover.")
     private boolean withOperatorChanges;
 
+    @Option(
+            names = "--damage",
+            description =
+                    "Truncate, delete, edit and roll back disk copies. Needs --mirrored or --level system.")
+    private boolean withDamage;
+
     @Option(names = "--shared", description = "Use shared disks.")
     private boolean sharedDisks;
 
@@ -176,6 +182,10 @@ public final class ExploreCommand implements Callable<Integer> {
                     spec.commandLine(),
                     "--shared cannot be used at level system or with --mirrored, where each server has its own disk copy");
         }
+        if (withDamage && level != ProtectionLevel.SYSTEM && !mirrored) {
+            throw new CommandLine.ParameterException(
+                    spec.commandLine(), "--damage needs --mirrored or --level system");
+        }
         var out = spec.commandLine().getOut();
         if (disableEachRule) {
             return searchWithEachRuleDisabled();
@@ -191,12 +201,14 @@ public final class ExploreCommand implements Callable<Integer> {
      */
     private int searchWithEachRuleDisabled() {
         for (var rule :
-                mirrored
-                        ? CounterexampleSearch.mirrorRules()
-                        : CounterexampleSearch.rulesIntroducedAt(level)) {
+                withDamage
+                        ? CounterexampleSearch.damageRules()
+                        : mirrored
+                                ? CounterexampleSearch.mirrorRules()
+                                : CounterexampleSearch.rulesIntroducedAt(level)) {
             var disabled = EnumSet.of(rule);
             var config =
-                    mirrored
+                    mirrored || withDamage
                             ? CounterexampleSearch.mirroredConfig(disabled)
                             : CounterexampleSearch.configFor(disabled);
             var counterexample =
@@ -265,6 +277,7 @@ public final class ExploreCommand implements Callable<Integer> {
                 .withFenceAgentsAndSharedDisks(!noFenceAgents, sharedDisks)
                 .withMirrors(mirrored)
                 .withMaintenance(withMaintenance)
+                .withDamage(withDamage)
                 .withOperatorChanges(withOperatorChanges);
     }
 
@@ -307,6 +320,7 @@ public final class ExploreCommand implements Callable<Integer> {
                                 level,
                                 (mirrored ? " with mirrored disks" : "")
                                         + (withMaintenance ? " with maintenance" : "")
+                                        + (withDamage ? " with damage" : "")
                                         + (withOperatorChanges ? " with operator changes" : ""),
                                 seed,
                                 runCount,

@@ -39,6 +39,8 @@ final class FairScheduler {
 
     private static final int MAX_STARTUP_ROUNDS = 12;
 
+    private static final int STAMP_INTERVAL_TICKS = 3;
+
     private final World world;
     private final Stepper stepper;
     FenceAgentBehavior fenceAgentBehavior = FenceAgentBehavior.FAILS;
@@ -248,6 +250,13 @@ final class FairScheduler {
         for (var server : world.servers) {
             for (int vm = 0; vm < world.config.vms().size(); vm++) {
                 takeStep(Verb.CHECK_HEARTBEAT, server.index, vm);
+                if (world.config.allowsDamage()) {
+                    takeStep(
+                            Verb.CHECK_COPY,
+                            server.index,
+                            vm,
+                            world.now % STAMP_INTERVAL_TICKS == 0 ? 1 : 0);
+                }
             }
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 takeStep(Verb.CHECK_REPLICATION, server.index, i);

@@ -282,11 +282,22 @@ final class HypervisorModel {
                 reportStartFailure(world, replicaId, "its disk is locked", true);
                 return;
             }
+            var checks = CopyCheckModel.of(world, replicaId);
+            var refusal = checks.flatMap(copy -> copy.refuseStart(replicaId, history));
+            if (refusal.isPresent()) {
+                reportStartFailure(
+                        world,
+                        replicaId,
+                        refusal.get(),
+                        server.config.isEnabled(Rule.REFUSAL_OUTDATES_NOTHING));
+                return;
+            }
             if (!tryPrepareDisk(world, replicaId, history)) {
                 reportStartFailure(
                         world, replicaId, "its disk copy is incomplete or missing", true);
                 return;
             }
+            checks.ifPresent(copy -> copy.openForGuest(replicaId, history));
             boolean leavesProcess = outcome == 2;
             qemus.add(QemuModel.launched(replicaId, leavesProcess, deadline));
             if (leavesProcess) {

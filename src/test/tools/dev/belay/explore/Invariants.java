@@ -211,6 +211,9 @@ final class Invariants {
             if (!isAsDesired) {
                 deviations.add(name + " is " + TraceFormat.describeState(state));
             }
+            if (world.config.allowsDamage() && isReplicated(state)) {
+                CopyInvariants.deviation(world, vmIndex).ifPresent(deviations::add);
+            }
             var replicaIds = new ArrayList<ReplicaId>();
             ReplicaIds.current(state).ifPresent(replicaIds::add);
             ReplicaIds.secondary(state).ifPresent(replicaIds::add);

@@ -95,6 +95,10 @@ final class JournalModel {
      * copies may be marked as up to date.
      */
     VmState stateSeenByEntity(int vmIndex, VmState state) {
+        if (!config.isEnabled(Rule.VERDICTS_OUTDATE_NOTHING)
+                && state instanceof VmState.Present present) {
+            return EntityStateKeys.withoutLostCopies(present);
+        }
         var staleServers = serversWronglyUpToDate.get(vmIndex);
         return staleServers.isEmpty() || !(state instanceof VmState.Present present)
                 ? state

@@ -3,7 +3,11 @@ package dev.belay.explore;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.explore.Message.EntityId;
+import dev.belay.model.Epoch;
+import java.util.Optional;
 
 /** Models an operator who starts a VM from an outdated disk copy (safety rule 35). */
 record OutdatedCopyModel(World world, EntityRuntime runtime) {
@@ -38,12 +42,47 @@ record OutdatedCopyModel(World world, EntityRuntime runtime) {
         return false;
     }
 
+    /** Requests a start from this server's copy, even if it is damaged or up to date. */
+    boolean chooseAsIs(int server, int vmIndex) {
+        var entity = world.entityInstance(new EntityId(true, vmIndex), 0);
+        if (entity == null
+                || !world.isRunning(entity.node)
+                || !world.isRunning(server + 1)
+                || !(entity.state instanceof VmState.Present state)) {
+            return false;
+        }
+        var vm = state.vm();
+        var firstEpoch = firstEpochOfChoice(world, server, vmIndex, vm);
+        firstEpoch.ifPresent(epoch ->
+                deliver(
+                        entity,
+                        new VmInput.StartFromOutdatedCopy(
+                                world.config.servers().get(server),
+                                epoch,
+                                vm.epoch(),
+                                vm.spec(),
+                                true)));
+        return firstEpoch.isPresent();
+    }
+
+    /** Returns empty unless the VM owns a complete copy on the server, and its file exists. */
+    static Optional<Epoch> firstEpochOfChoice(World world, int server, int vmIndex, Vm vm) {
+        return world.diskCopies
+                .firstEpochIfComplete(server, vmIndex)
+                .filter(vm.diskHistory()::ownsDisksOfEpoch)
+                .filter(_ -> world.vmCopies.get(vmIndex).on(server).directory.file().isPresent());
+    }
+
     private void deliver(EntityInstance entity, VmInput.StartFromOutdatedCopy request) {
         int vm = entity.entityId.index();
         int sequenceNr = world.journal.sequenceNr(entity.entityId);
         runtime.deliver(entity, request, EntityRuntime.AppendOutcome.COMMITTED);
         if (world.journal.sequenceNr(entity.entityId) > sequenceNr) {
             world.diskCopies.acceptLoss(world.config.serverIndex(request.server()), vm);
+            if (world.config.allowsDamage()) {
+                world.vmCopies.get(vm).chosen =
+                        Optional.of(request.server()).filter(_ -> request.acceptsAsIs());
+            }
         }
     }
 

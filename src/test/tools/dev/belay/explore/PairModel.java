@@ -9,6 +9,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -170,7 +171,14 @@ final class PairModel {
             world.diskCopies.replayOnSecondary(localServer.index, peerServer(qemu).index, vmIndex);
         }
         checkNoAcknowledgedWriteLost(qemu.replicaId(), diskServerIndex(qemu), "sends traffic");
+        boolean hasNewWrites =
+                world.diskCopies.hasUnacknowledgedWrites(diskServerIndex(qemu), vmIndex);
         world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vmIndex);
+        if (hasNewWrites && world.config.allowsDamage()) {
+            world.vmCopies
+                    .get(vmIndex)
+                    .acknowledgeWrite(server -> !world.diskCopies.isStale(server, vmIndex));
+        }
     }
 
     private int diskServerIndex(QemuModel qemu) {
@@ -227,6 +235,8 @@ final class PairModel {
                             replicaId, "a replica with a newer epoch exists", true, false));
         } else {
             localServer.hypervisor.killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
+            var copySync = CopySyncModel.of(world, work.primary(), replicaId);
+            copySync.ifPresent(CopySyncModel::setAsideDisownedTarget);
             claimDirectory(replicaId);
             if (world.config.hasPairs()
                     && !world.diskCopies.tryResetForSync(
@@ -238,6 +248,7 @@ final class PairModel {
                                 replicaId, "the disks are already synced", true, true));
                 return;
             }
+            copySync.ifPresent(sync -> sync.prepareTarget(replicaId, work.expectedCopy()));
             if (!world.config.isEnabled(Rule.EPOCH_FILE_AFTER_COMMIT)) {
                 SharedDiskPauseModel.writeEpochFile(world, replicaId);
             }
@@ -353,7 +364,10 @@ final class PairModel {
     private void startSync(PendingWork.Sync work, QemuModel qemu) {
         boolean hasLease =
                 localServer.leaseExpiryFor(world, work.replicaId()) > localServer.clock(world);
-        if (!hasLease || !isSecondaryReady(work)) {
+        if (!hasLease
+                || !isSecondaryReady(work)
+                || !copiesAllow(
+                        work, sync -> sync.tryBeginWrites(work.replicaId(), work.secondary()))) {
             failSync(work, qemu, true);
             return;
         }
@@ -369,6 +383,14 @@ final class PairModel {
                         work.replicaId(), work.secondary(), SyncStage.MEMORY, 0));
     }
 
+    private boolean copiesAllow(PendingWork.Sync work, Predicate<CopySyncModel> stage) {
+        return CopySyncModel.of(world, work.replicaId(), work.secondary()).stream().allMatch(stage);
+    }
+
+    private void endSuspicion(ReplicaId replicaId) {
+        CopyCheckModel.of(world, replicaId).ifPresent(CopyCheckModel::endSuspicion);
+    }
+
     private boolean isSecondaryReady(PendingWork.Sync work) {
         var peer = canReach(work.secondary()) ? findOnAnyServer(work.secondary()) : null;
         return peer != null
@@ -382,7 +404,7 @@ final class PairModel {
      * Rule#DISK_SYNC_BEFORE_LOCKSTEP}, the disks are left unsynced.
      */
     private void finishCopy(PendingWork.Sync work, QemuModel qemu) {
-        if (!isSecondaryReady(work)) {
+        if (!isSecondaryReady(work) || !copiesAllow(work, CopySyncModel::tryFinishWrites)) {
             failSync(work, asStandalone(qemu), true);
             return;
         }
@@ -414,6 +436,7 @@ final class PairModel {
         updateQemu(qemu.withRole(new QemuRole.Secondary(primary)));
         world.diskCopies.markSynced(
                 localServer.index, world.config.vmIndex(replicaId.vm()), replicaId.epoch());
+        endSuspicion(replicaId);
         return true;
     }
 
@@ -443,6 +466,7 @@ final class PairModel {
                     localServer.index,
                     world.config.vmIndex(work.replicaId().vm()),
                     work.replicaId().epoch());
+            endSuspicion(work.replicaId());
             report(new ReplicaInput.SecondaryInSync(work.replicaId(), work.primary()));
         } else if (qemu.role().equals(new QemuRole.Secondary(work.primary()))) {
             report(new ReplicaInput.SecondaryInSync(work.replicaId(), work.primary()));
@@ -459,6 +483,7 @@ final class PairModel {
         }
         var rearmed = Objects.requireNonNull(localServer.hypervisor.find(work.replicaId()));
         updateQemu(rearmed.withRole(work.sourceRoleAfterConfirmation()));
+        endSuspicion(work.replicaId());
         localServer.pendingWork.remove(work);
         report(new ReplicaInput.SyncCompleted(work.replicaId(), work.secondary(), List.of()));
     }

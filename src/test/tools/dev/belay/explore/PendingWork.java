@@ -1,6 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
@@ -21,7 +22,8 @@ sealed interface PendingWork {
     record CleanUp() implements PendingWork {}
 
     /** Starts a secondary that waits for its primary. */
-    record PrepareSecondary(ReplicaId replicaId, ReplicaId primary, PairPurpose purpose)
+    record PrepareSecondary(
+            ReplicaId replicaId, ReplicaId primary, PairPurpose purpose, ExpectedCopy expectedCopy)
             implements PendingWork {}
 
     /** Runs on the secondary's server, and reports when the sync has completed. */

@@ -1,6 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.EntityRuntime.AppendOutcome;
 import dev.belay.explore.Step.Verb;
 import java.util.HashMap;
@@ -31,6 +32,7 @@ final class RandomWalk {
     private final int faultRarity;
 
     private final RandomPairSteps pairSteps;
+    private final RandomCopySteps copySteps;
     private final Set<String> transitions = new TreeSet<>();
 
     RandomWalk(WorldConfig config, long seed) {
@@ -41,6 +43,7 @@ final class RandomWalk {
         random = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
         faultRarity = 1 << random.nextInt(6);
         pairSteps = new RandomPairSteps(world, random, faultRarity);
+        copySteps = new RandomCopySteps(world, stepper, random);
     }
 
     int stepCount() {
@@ -75,7 +78,7 @@ final class RandomWalk {
             scheduler.stepFilter = _ -> true;
             scheduler.fenceAgentBehavior = FairScheduler.FenceAgentBehavior.WORKS;
             afterRepair = true;
-            scheduler.converge(scheduler::repairAllFaults);
+            CopyOperator.converge(world, scheduler, scheduler::repairAllFaults);
             if (!config.hasLocalDisks()) {
                 checkPermanentServerLoss(scheduler);
             }
@@ -98,8 +101,25 @@ final class RandomWalk {
         scheduler.fenceAgentBehavior =
                 FairScheduler.FenceAgentBehavior.values()[
                         random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
+        boolean isDamagedWhileStopped = config.allowsDamage() && random.nextBoolean();
+        if (isDamagedWhileStopped) {
+            scheduler.takeStep(Verb.REQUEST, 0, VmRequestKind.STOP.ordinal());
+            scheduler.converge(() -> {});
+            copySteps.damage(random.nextInt(serverCount()), 0);
+        }
         scheduler.takeStep(Verb.POWER_OFF, server);
-        scheduler.converge(() -> {});
+        if (isDamagedWhileStopped && hasUpToDateCopyElsewhere(server)) {
+            // A start that is granted to the lost server would outdate the other copy.
+            scheduler.converge(() -> {});
+            scheduler.takeStep(Verb.REQUEST, 0, VmRequestKind.START.ordinal());
+        }
+        CopyOperator.converge(world, scheduler, () -> {});
+    }
+
+    private boolean hasUpToDateCopyElsewhere(int server) {
+        return world.journal.vmState(0) instanceof VmState.Present state
+                && state.vm().upToDateServers().stream()
+                        .anyMatch(name -> config.serverIndex(name) != server);
     }
 
     /**
@@ -135,6 +155,9 @@ final class RandomWalk {
         if (config.hasPairs() && random.nextInt(12 * faultRarity) == 0) {
             pairSteps.next().ifPresent(stepper::take);
         }
+        if (config.allowsDamage()) {
+            copySteps.sometimesTakeStep();
+        }
         if (config.allowsMaintenance() && random.nextInt(60) == 0) {
             stepper.take(maintenanceStep());
         }
@@ -151,6 +174,9 @@ final class RandomWalk {
         return switch (step.verb()) {
             case TICK -> true;
             case DELIVER -> {
+                if (copySteps.disturbsReport(step.a())) {
+                    yield false;
+                }
                 var deliveryTick =
                         deliveryTicks.computeIfAbsent(
                                 step.a(), _ -> world.now + randomDelayTicks());
@@ -193,6 +219,9 @@ final class RandomWalk {
     }
 
     private void takeRandomStep() {
+        if (config.allowsDamage()) {
+            copySteps.sometimesTakeStep();
+        }
         if (config.hasPairs() && random.nextInt(6) == 0) {
             pairSteps.next().ifPresent(stepper::take);
             return;

@@ -122,6 +122,26 @@ public enum Rule {
     INCOMPLETE_BEFORE_WRITE("INCOMPLETE_BEFORE_WRITE", "35", ProtectionLevel.COMPONENT),
     /** After a start from an outdated copy, the newer copy is reused as a sync target. */
     DISOWN_OTHER_COPIES("DISOWN_OTHER_COPIES", "35", ProtectionLevel.COMPONENT),
+    /** A short file is enlarged before it is judged. */
+    JUDGE_BEFORE_ENLARGING("JUDGE_BEFORE_ENLARGING", "46", ProtectionLevel.COMPONENT),
+    /** A stamp passes if it has the last epoch, whatever its counter. */
+    COUNTER_WITHIN_EPOCH("COUNTER_WITHIN_EPOCH", "46", ProtectionLevel.COMPONENT),
+    /** A rollback is noticed only if a reachable peer has later writes. */
+    JUDGE_WITHOUT_PEER("JUDGE_WITHOUT_PEER", "46", ProtectionLevel.COMPONENT),
+    /** The expected counter is raised before the stamp is durable. */
+    STAMP_BEFORE_COUNTER("STAMP_BEFORE_COUNTER", "46", ProtectionLevel.COMPONENT),
+    /** A copy without a stamp passes as that of an earlier release. */
+    LOST_STAMP_IS_DAMAGE("LOST_STAMP_IS_DAMAGE", "46", ProtectionLevel.COMPONENT),
+    /** A refused start is reported as if the guest may have run. */
+    REFUSAL_OUTDATES_NOTHING("REFUSAL_OUTDATES_NOTHING", "47", ProtectionLevel.COMPONENT),
+    /** A damaged copy no longer counts as up to date, even if it is the last one. */
+    VERDICTS_OUTDATE_NOTHING("VERDICTS_OUTDATE_NOTHING", "47", ProtectionLevel.COMPONENT),
+    /** A sync from a suspect source overwrites its target in place. */
+    COMPARE_SUSPECT_SOURCE("COMPARE_SUSPECT_SOURCE", "47", ProtectionLevel.COMPONENT),
+    /** A start from a suspect copy ends the suspicion. */
+    SUSPICION_SURVIVES_RESTART("SUSPICION_SURVIVES_RESTART", "46", ProtectionLevel.COMPONENT),
+    /** A suspect copy starts only while the other copy can be judged. */
+    NO_WAIT_FOR_VERDICTS("NO_WAIT_FOR_VERDICTS", "47", ProtectionLevel.COMPONENT),
     /** Lockstep is reported before the secondary's disks are synced. */
     DISK_SYNC_BEFORE_LOCKSTEP("LEG_IN_AFTER_SYNC", "2, 22", ProtectionLevel.SYSTEM),
     /** The VM's supervisor lets both replicas of a pair continue alone. */
@@ -199,6 +219,11 @@ public enum Rule {
     /** Returns whether the rule also applies to mirrored disks without lockstep. */
     public boolean appliesToMirrors() {
         return MIRROR_RULES.contains(this);
+    }
+
+    /** Returns whether the rule matters only if disk copies can be damaged. */
+    boolean concernsDamage() {
+        return Set.of("46", "47").contains(safetyDocSections);
     }
 
     /** Returns the lowest protection level to which the rule applies. */

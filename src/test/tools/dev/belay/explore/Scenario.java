@@ -46,6 +46,7 @@ public final class Scenario {
         boolean sharedDisks = false;
         boolean mirrored = false;
         boolean localDisks = false;
+        boolean damage = false;
         var level = ProtectionLevel.RESTART;
         var fenceAgent = "none";
         var disabledRules = new ArrayList<Rule>();
@@ -59,6 +60,7 @@ public final class Scenario {
                 case "shared" -> sharedDisks = true;
                 case "local" -> localDisks = true;
                 case "mirrored" -> mirrored = true;
+                case "damage" -> damage = true;
                 case "level" -> level = ProtectionLevel.valueOf(toConstantName(tokens[1]));
                 case "agent" -> fenceAgent = tokens[1];
                 case "off" -> disabledRules.add(Rule.parse(tokens[1]));
@@ -71,6 +73,7 @@ public final class Scenario {
                         .withFenceAgentsAndSharedDisks(!hasNoFenceAgent, sharedDisks)
                         .withMirrors(mirrored)
                         .withLocalDisks(localDisks)
+                        .withDamage(damage)
                         .withMaintenance(
                                 commands.stream()
                                         .anyMatch(command ->
@@ -190,6 +193,17 @@ public final class Scenario {
                             Verb.SET_LEASE_DURATION,
                             nodeIndex(target) - 1,
                             argument.equals("longer") ? 1 : 0);
+            case "truncate", "delete-copy", "edit", "back-up", "roll-back-server", "copy-on" ->
+                    takeStep(Verb.parse(tokens[0]), nodeIndex(argument) - 1, vmIndex(target));
+            case "roll-back" ->
+                    takeStep(
+                            Verb.ROLL_BACK_COPY,
+                            nodeIndex(argument) - 1,
+                            vmIndex(target),
+                            tokens.length > 3
+                                    ? CopyFaults.Restore.valueOf(toConstantName(tokens[3]))
+                                            .ordinal()
+                                    : 0);
             case "disarm", "arm" -> takeStep(Verb.parse(tokens[0]));
             case "power-off",
                     "power-on",

@@ -450,8 +450,10 @@ final class ServerModel {
                     pendingWork.add(new PendingWork.Terminate(replicaId, isCleanup));
                 }
             }
-            case ReplicaCommand.Prepare(var replicaId, var primary, var purpose, _, _) ->
-                    pendingWork.add(new PendingWork.PrepareSecondary(replicaId, primary, purpose));
+            case ReplicaCommand.Prepare(var replicaId, var primary, var purpose, _, var history) ->
+                    pendingWork.add(
+                            new PendingWork.PrepareSecondary(
+                                    replicaId, primary, purpose, history.expectedCopy()));
             case ReplicaCommand.AwaitSync(var replicaId, var primary) -> {
                 if (!pendingWork.contains(new PendingWork.AwaitSync(replicaId, primary))) {
                     pendingWork.add(new PendingWork.AwaitSync(replicaId, primary));

@@ -152,7 +152,24 @@ record Step(Verb verb, int a, int b, int c) {
         /**
          * From now on, at most {@code a} messages are in flight, and further messages are dropped.
          */
-        LIMIT_MESSAGES("limit");
+        LIMIT_MESSAGES("limit"),
+        /**
+         * The verbs from here on act on the copy that server {@code a} has of VM {@code b}. The
+         * server judges it and repeats its last report. If {@code c} is 1, the stamp advances. If
+         * it is 2, the local counter lags behind.
+         */
+        CHECK_COPY("check-copy"),
+        TRUNCATE_COPY("truncate"),
+        DELETE_COPY("delete-copy"),
+        /** Another program changes the closed copy. If {@code c} is 1, no write is undone. */
+        EDIT_COPY("edit"),
+        BACK_UP_COPY("back-up"),
+        /** The backup is put back. {@code c} is the ordinal of a {@link CopyFaults.Restore}. */
+        ROLL_BACK_COPY("roll-back"),
+        /** The backup is put back together with the local counter, while the server is off. */
+        ROLL_BACK_SERVER("roll-back-server"),
+        /** An operator starts the VM from the copy as it is. */
+        CHOOSE_COPY("copy-on");
 
         private final String label;
 

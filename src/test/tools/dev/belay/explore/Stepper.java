@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * Applies steps to a simulated cluster, and checks the invariants after each step. {@link
@@ -51,9 +52,23 @@ final class Stepper {
             takenSteps.removeLast();
             return false;
         }
+        updateCopies();
         Invariants.check(world);
         deleteDisksOfAbsentVms();
         return true;
+    }
+
+    /** Closes the copies whose replicas have ended, and ends a choice once its VM runs. */
+    private void updateCopies() {
+        for (int vm = 0; vm < world.vmCopies.size(); vm++) {
+            for (var server : world.servers) {
+                new CopyCheckModel(world, server, vm).closeIfEnded();
+            }
+            if (world.journal.vmState(vm) instanceof VmState.Running
+                    || world.journal.vmState(vm) instanceof VmState.Pairing) {
+                world.vmCopies.get(vm).chosen = Optional.empty();
+            }
+        }
     }
 
     /** Ensures that a VM recreated under the same name gets new disks. */
@@ -61,6 +76,9 @@ final class Stepper {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
             if (world.journal.vmState(vm) instanceof VmState.Absent) {
                 world.diskCopies.delete(vm);
+                if (world.config.allowsDamage()) {
+                    world.vmCopies.set(vm, new VmCopies(world.servers.length));
+                }
             }
         }
     }
@@ -122,6 +140,15 @@ final class Stepper {
                     world.servers[step.a()].checkPeer(
                             world, world.config.vms().get(step.b()), step.c());
             case CHECK_REPLICATION, WRITE -> applyPairStep(step);
+            case CHECK_COPY,
+                    BACK_UP_COPY,
+                    TRUNCATE_COPY,
+                    DELETE_COPY,
+                    EDIT_COPY,
+                    ROLL_BACK_COPY,
+                    ROLL_BACK_SERVER,
+                    CHOOSE_COPY ->
+                    world.config.allowsDamage() && applyCopyStep(step);
             case LIMIT_MESSAGES -> {
                 world.maxMessages = step.a();
                 yield true;
@@ -446,6 +473,16 @@ final class Stepper {
     }
 
     // Pairs
+
+    private boolean applyCopyStep(Step step) {
+        var server = world.servers[step.a()];
+        return switch (step.verb()) {
+            case CHECK_COPY -> new CopyCheckModel(world, server, step.b()).check(step.c());
+            case CHOOSE_COPY ->
+                    new OutdatedCopyModel(world, entityRuntime).chooseAsIs(step.a(), step.b());
+            default -> new CopyFaults(world, server, step.b()).apply(step);
+        };
+    }
 
     private boolean applyPairStep(Step step) {
         var server = world.servers[step.a()];

@@ -30,6 +30,11 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                     "no disk copy",
                     "sends traffic although",
                     "its copy on",
+                    "overwrites the last copy",
+                    "starts on a damaged copy",
+                    "starts on a suspect copy",
+                    "is judged damaged",
+                    "a refusal outdates",
                     "an exception");
 
     static Trace of(WorldConfig config, boolean wallClockJumps, RandomWalk.Violation violation) {
@@ -55,6 +60,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         text.append(" maintenance=").append(config.allowsMaintenance());
         text.append(" operator=").append(config.allowsOperatorChanges());
         text.append(" local=").append(config.hasLocalDisks());
+        text.append(" damage=").append(config.allowsDamage());
         text.append(" wall-jumps=").append(wallClockJumps);
         text.append(" at-rest=").append(checksLiveness);
         config.disabledRules().stream().sorted().forEach(rule -> text.append(" off=").append(rule));
@@ -114,6 +120,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                         Boolean.parseBoolean(settings.getOrDefault("maintenance", "false")),
                         Boolean.parseBoolean(settings.getOrDefault("operator", "false")),
                         Boolean.parseBoolean(settings.getOrDefault("local", "false")),
+                        Boolean.parseBoolean(settings.getOrDefault("damage", "false")),
                         base.disabledRules());
         return new Trace(
                 config,
@@ -182,6 +189,14 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                     FAIL_DISK,
                     POWER_OFF_GUEST,
                     CHECK_HEARTBEAT,
+                    CHECK_COPY,
+                    BACK_UP_COPY,
+                    TRUNCATE_COPY,
+                    DELETE_COPY,
+                    EDIT_COPY,
+                    ROLL_BACK_COPY,
+                    ROLL_BACK_SERVER,
+                    CHOOSE_COPY,
                     CHECK_REPLICATION,
                     WRITE ->
                     "   # "

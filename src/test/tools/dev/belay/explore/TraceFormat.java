@@ -46,6 +46,8 @@ final class TraceFormat {
             case VmInput.ReplicaHung(var replicaId, _) -> name + " " + replicaId.epoch();
             case VmInput.SoloStarted(var winner, var loser, _) ->
                     name + " " + winner.epoch() + " without " + loser.epoch();
+            case VmInput.CopyChecked(var replicaId, _, var check) ->
+                    name + " " + replicaId.epoch() + " " + check.verdict();
             case VmInput.Reserved(var server, _, var epoch) -> name + " " + epoch + " on " + server;
             case VmInput.ReservationRefused(var server, var epoch, var reason, _) ->
                     name + " " + epoch + " by " + server + " (" + reason + ")";

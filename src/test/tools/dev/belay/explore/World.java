@@ -74,6 +74,10 @@ final class World {
     final JournalModel journal;
     final ServerModel[] servers;
     final DiskCopyModel diskCopies;
+
+    /** The files of each VM. The list is empty unless the world allows damage. */
+    final List<VmCopies> vmCopies = new ArrayList<>();
+
     final int[] clocks;
     final JvmState[] jvmStates;
     final boolean[] outboundCut;
@@ -136,6 +140,9 @@ final class World {
             servers[i] = new ServerModel(i, config);
         }
         diskCopies = new DiskCopyModel(servers.length, config.vms().size());
+        if (config.allowsDamage()) {
+            config.vms().forEach(_ -> vmCopies.add(new VmCopies(servers.length)));
+        }
         cutLinks = new HashSet<>();
         clocks = new int[nodeCount];
         jvmStates = new JvmState[nodeCount];
@@ -165,6 +172,7 @@ final class World {
             servers[i] = other.servers[i].copy();
         }
         diskCopies = new DiskCopyModel(other.diskCopies);
+        other.vmCopies.forEach(copies -> vmCopies.add(new VmCopies(copies)));
         cutLinks = new HashSet<>(other.cutLinks);
         clocks = other.clocks.clone();
         jvmStates = other.jvmStates.clone();

@@ -29,6 +29,7 @@ import java.util.Set;
  * @param allowsMaintenance whether servers may enter maintenance or become unhealthy
  * @param allowsOperatorChanges whether an operator may change the lease duration and disable
  *     automatic failover
+ * @param allowsDamage whether disk copies are stamped and judged, and may be damaged
  */
 @RecordBuilder
 public record WorldConfig(
@@ -44,6 +45,7 @@ public record WorldConfig(
         boolean allowsMaintenance,
         boolean allowsOperatorChanges,
         boolean hasLocalDisks,
+        boolean allowsDamage,
         Set<Rule> disabledRules) {
     static final int VM_MEMORY_MIB = 1024;
     static final int SERVER_MEMORY_MIB = 8192;
@@ -94,6 +96,7 @@ public record WorldConfig(
                 false,
                 false,
                 false,
+                false,
                 disabledRules);
     }
 
@@ -107,6 +110,10 @@ public record WorldConfig(
 
     WorldConfig withLocalDisks(boolean enabled) {
         return WorldConfigBuilder.builder(this).hasLocalDisks(enabled).build();
+    }
+
+    WorldConfig withDamage(boolean enabled) {
+        return WorldConfigBuilder.builder(this).allowsDamage(enabled).build();
     }
 
     WorldConfig withMaintenance(boolean enabled) {

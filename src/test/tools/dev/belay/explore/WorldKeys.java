@@ -38,6 +38,7 @@ final class WorldKeys {
         if (world.config.hasPairs()) {
             parts.add(world.diskCopies.stateKey());
             parts.add(Set.copyOf(world.cutLinks));
+            world.vmCopies.forEach(copies -> parts.add(copies.stateKey()));
         }
         for (var entity : world.entities) {
             parts.add(
