@@ -28,8 +28,8 @@ public record ImageDependencies(
     private static final String DATA_FILE_JSON_POINTER = "/format-specific/data/data-file";
 
     /**
-     * Reads the dependencies from the image's backing chain. Throws if a writable image refers to
-     * one of Belay's private files. This method blocks.
+     * Reads the dependencies from the image's backing chain. Throws if the image refers to one of
+     * Belay's private files. This method blocks.
      */
     public static ImageDependencies of(QemuSettings settings, DiskSpec disk) throws IOException {
         if (disk.kind() == DiskKind.MIRRORED || disk.path().isEmpty() || disk.isOnCephOrLun()) {
@@ -45,7 +45,7 @@ public record ImageDependencies(
         var files = locations.stream().filter(location -> location.startsWith("/")).toList();
         boolean isWritable = disk.kind() != DiskKind.EPHEMERAL && !disk.readOnly();
         for (var file : files) {
-            if (isWritable && !file.equals(path)) {
+            if (!file.equals(path)) {
                 rejectPrivateFile(settings, disk, Path.of(file));
             }
         }
@@ -74,8 +74,8 @@ public record ImageDependencies(
     /**
      * Throws if the file is under one of Belay's private paths, which include the mirrored and
      * ephemeral disks of all VMs. The storage daemon gets access to every file listed in the
-     * image's header. Without this check, a compromised daemon could add a private file to the
-     * header and gain access to it at the VM's next start.
+     * image's header. Without this check, whoever can write the image, such as a compromised
+     * daemon, could add a private file to the header and read it at the VM's next start.
      */
     private static void rejectPrivateFile(QemuSettings settings, DiskSpec disk, Path file)
             throws IOException {
