@@ -70,7 +70,12 @@ public final class BackupHistory {
                         vm,
                         created.spec()
                                 .files()
-                                .filter(file -> sourceBackup.filter(file::startsWith).isPresent())
+                                .filter(file ->
+                                        sourceBackup
+                                                .filter(directory ->
+                                                        file.replaceFirst("^/+", "/")
+                                                                .startsWith(directory))
+                                                .isPresent())
                                 .toList());
                 scheduledBackups.remove(vm);
                 reverts.forget(vm);

@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -23,7 +24,8 @@ public record BackupOwner(
         Optional<Instant> deletedAt,
         List<String> targetDirectories,
         Map<String, List<String>> diskNamesByBackup,
-        List<SnapshotRecord> snapshots) {
+        List<SnapshotRecord> snapshots,
+        List<BackupDamage> damage) {
     public VmName vm() {
         return spec.name();
     }

@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.SnapshotRecord;
@@ -54,6 +55,7 @@ public final class BackupOwners {
         final Set<String> targetDirectories = new TreeSet<>();
         final Map<String, List<String>> diskNamesByBackup = new HashMap<>();
         List<SnapshotRecord> snapshots = List.of();
+        List<BackupDamage> damage = List.of();
 
         /** When each backup or snapshot was completed, by its directory's name. */
         final Map<String, Instant> completionTimes = new HashMap<>();
@@ -120,6 +122,8 @@ public final class BackupOwners {
             case BackupPlanEvent.SnapshotEvent snapshotEvent ->
                     findVm(snapshotEvent.snapshot().vmId())
                             .ifPresent(vm -> addSnapshot(vm, snapshotEvent.snapshot()));
+            case BackupPlanEvent.BackupDamageChanged(_, _, var id, var damage) ->
+                    findVm(id).ifPresent(vm -> vm.ownerState.damage = damage);
             case BackupPlanEvent.BackupRemoved(_, _, var id, var name, var directory) ->
                     findVm(id).ifPresent(vm -> removeBackup(vm.ownerState, name, directory));
         }
@@ -181,6 +185,15 @@ public final class BackupOwners {
         return List.copyOf(owners.values());
     }
 
+    /** Returns the owners that are known to have damaged backups or snapshots. */
+    public synchronized List<BackupOwner> ownersWithDamage() {
+        return byId.values().stream()
+                .filter(vm -> !vm.ownerState.damage.isEmpty())
+                .map(this::toOwner)
+                .distinct()
+                .toList();
+    }
+
     /** Returns the snapshots that are being saved, with the names of their VMs. */
     public synchronized Map<SnapshotRecord, VmName> pendingSnapshots() {
         var pending = new HashMap<SnapshotRecord, VmName>();
@@ -214,7 +227,8 @@ public final class BackupOwners {
                 ownerVms.getLast().deletion.map(VmEvent.VmDeleted::at),
                 List.copyOf(ownerState.targetDirectories),
                 Map.copyOf(ownerState.diskNamesByBackup),
-                ownerState.snapshots);
+                ownerState.snapshots,
+                ownerState.damage);
     }
 
     private List<VmRecord> vmsNamed(VmName name) {

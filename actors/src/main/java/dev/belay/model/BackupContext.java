@@ -1,6 +1,7 @@
 package dev.belay.model;
 
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The facts from the cluster log that a server needs to back up a VM to a target directory.
@@ -12,6 +13,8 @@ import java.util.List;
  *     series (such as daily or manual) as the new backup, oldest first
  * @param latestBackupPerServer each server's latest backup in the target directory, regardless of
  *     VM, oldest first
+ * @param sourceDoubt why the disk copy that the server will read may be wrong, as a clause that can
+ *     follow "because"; empty for a trusted copy
  */
 public record BackupContext(
         String clusterId,
@@ -19,10 +22,39 @@ public record BackupContext(
         BackupOptions options,
         @WireName("images") List<String> sourceImages,
         @WireName("recorded") List<String> recordedBackupNames,
-        @WireName("previous") List<StoredBackup> latestBackupPerServer) {
+        @WireName("previous") List<StoredBackup> latestBackupPerServer,
+        @Since(5) Optional<String> sourceDoubt) {
     public BackupContext {
         sourceImages = List.copyOf(sourceImages);
         recordedBackupNames = List.copyOf(recordedBackupNames);
         latestBackupPerServer = List.copyOf(latestBackupPerServer);
+    }
+
+    public BackupContext(
+            String clusterId,
+            String vmId,
+            BackupOptions options,
+            List<String> sourceImages,
+            List<String> recordedBackupNames,
+            List<StoredBackup> latestBackupPerServer) {
+        this(
+                clusterId,
+                vmId,
+                options,
+                sourceImages,
+                recordedBackupNames,
+                latestBackupPerServer,
+                Optional.empty());
+    }
+
+    public BackupContext withSourceDoubt(Optional<String> doubt) {
+        return new BackupContext(
+                clusterId,
+                vmId,
+                options,
+                sourceImages,
+                recordedBackupNames,
+                latestBackupPerServer,
+                doubt);
     }
 }

@@ -11,6 +11,7 @@ import java.util.Optional;
  * @param parent the backup that this backup depends on; empty for a full backup
  * @param problem why the backup cannot be restored, if that is detectable without reading its
  *     images
+ * @param sourceDoubt why the disk copy that was read may have been wrong
  */
 public record ListedBackup(
         @WireName("folder") String directory,
@@ -19,7 +20,8 @@ public record ListedBackup(
         Optional<String> snapshot,
         long bytes,
         Optional<String> parent,
-        Optional<String> problem) {
+        Optional<String> problem,
+        @Since(5) Optional<String> sourceDoubt) {
     public String name() {
         return directory.substring(directory.lastIndexOf('/') + 1);
     }

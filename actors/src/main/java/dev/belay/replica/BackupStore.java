@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import dev.belay.model.ListedBackup;
 import dev.belay.model.OffsiteCopy;
+import dev.belay.model.VerificationRequest;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -20,6 +21,12 @@ public interface BackupStore {
      * and its last line contains the VM specification that is stored in the backup.
      */
     CompletionStage<DataChannel> verify(String directory);
+
+    /**
+     * Slowly verifies the backups that are due, and marks the damaged ones. Fails at once if this
+     * server has no backup of the series. The returned channel reports progress.
+     */
+    CompletionStage<DataChannel> verifyDue(VerificationRequest request);
 
     /**
      * Copies a backup off site. Fails at once if this server does not have it. The returned channel

@@ -11,6 +11,7 @@ import dev.belay.model.OffsiteCopy;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.Since;
+import dev.belay.model.VerificationRequest;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
@@ -244,6 +245,14 @@ public final class ServerQueryHandler {
         @Override
         public void handle(QueryContext context) {
             replyWithChannel(context.inspector().backups().verify(directory), replyTo, context);
+        }
+    }
+
+    public record VerifyDueBackups(VerificationRequest request, ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(context.inspector().backups().verifyDue(request), replyTo, context);
         }
     }
 

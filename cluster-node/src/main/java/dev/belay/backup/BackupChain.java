@@ -4,13 +4,16 @@ import dev.belay.os.DurableFile;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -72,6 +75,28 @@ public final class BackupChain {
         return childrenByParent;
     }
 
+    /**
+     * Returns whether a backup that stays depends on the named one.
+     *
+     * @param isGoing whether a backup is to be deleted as soon as nothing depends on it
+     */
+    static boolean isStillNeeded(
+            String name, Map<String, Set<String>> childrenByParent, Predicate<String> isGoing) {
+        var descendants = new HashSet<String>();
+        var pending = new ArrayDeque<>(List.of(name));
+        while (!pending.isEmpty()) {
+            for (var child : childrenByParent.getOrDefault(pending.remove(), Set.of())) {
+                if (!isGoing.test(child)) {
+                    return true;
+                }
+                if (descendants.add(child)) {
+                    pending.add(child);
+                }
+            }
+        }
+        return false;
+    }
+
     public static boolean isMarkedRemoved(BackupDirectory backup) {
         return Files.exists(backup.path().resolve(REMOVED_MARKER));
     }
@@ -107,7 +132,8 @@ public final class BackupChain {
             Map<String, Set<String>> childrenByParent,
             Set<String> directoriesInUse)
             throws IOException {
-        if (isMarkedRemoved(backup)
+        if (Files.isDirectory(backup.path(), LinkOption.NOFOLLOW_LINKS)
+                && isMarkedRemoved(backup)
                 && childrenByParent.getOrDefault(backup.name(), Set.of()).isEmpty()
                 && !isAmong(backup, directoriesInUse)) {
             delete(backup, childrenByParent, directoriesInUse);

@@ -8,19 +8,27 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import dev.belay.decision.backup.BackupSources;
 import dev.belay.input.Mappers;
+import dev.belay.os.FileHandle;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Reads and writes the directory of one backup, which holds the disk images, the VM specification
@@ -35,7 +43,7 @@ public record BackupDirectory(Path path) {
     private static final long MIB = 1024 * 1024;
     private static final int QCOW_MAGIC = 0x514649fb;
     private static final int QCOW_SIZE_OFFSET = 24;
-    private static final int QCOW_HEADER_BYTES = 4096;
+    private static final int MAX_PRINTED_LENGTH = 200;
     private static final Pattern BACKING_FILE = Pattern.compile("\\.\\./([A-Za-z0-9.-]+)/");
     static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
     private static final Pattern BACKUP_NAME = Pattern.compile("(.+)-\\d{8}-\\d{6}(-\\d+)?");
@@ -104,6 +112,51 @@ public record BackupDirectory(Path path) {
                 .map(name -> new BackupDirectory(path.resolveSibling(name)));
     }
 
+    /** Returns false if the other backup belongs to another cluster, VM or series. */
+    boolean mayBuildOn(BackupDirectory parent) {
+        // A parent without a manifest is reported as damaged elsewhere.
+        return parent.manifest().isEmpty() || parent.seriesIdentity().equals(seriesIdentity());
+    }
+
+    private Optional<List<String>> seriesIdentity() {
+        return manifest()
+                .flatMap(manifest ->
+                        manifest.origin()
+                                .map(origin ->
+                                        List.of(
+                                                origin.clusterId(),
+                                                manifest.vm(),
+                                                origin.series())));
+    }
+
+    /** Returns the recorded checksums of this backup's own files. */
+    Map<Path, Checksum> checksums() {
+        var checksums = new HashMap<Path, Checksum>();
+        manifest()
+                .ifPresent(manifest ->
+                        manifest.files()
+                                .forEach((name, checksum) ->
+                                        checksums.put(path.resolve(name), checksum)));
+        return checksums;
+    }
+
+    /** Returns why the disk copy that the backup was read from may have been wrong. */
+    public Optional<String> sourceDoubt() {
+        return manifest().flatMap(BackupManifest::sourceDoubt);
+    }
+
+    /** Returns what to tell whoever restores a doubtful backup. */
+    public Optional<String> doubtWarning() {
+        return sourceDoubt()
+                .map("This backup is doubtful, because %s. Check the guest's data."::formatted);
+    }
+
+    /** Makes text from a backup safe to show in a terminal, and to send to another node. */
+    static String printable(String text) {
+        return text.substring(0, Math.min(text.length(), MAX_PRINTED_LENGTH))
+                .replaceAll("\\p{Cc}", "?");
+    }
+
     /**
      * Returns the names of the directories that hold the images' qcow2 backing files. These names
      * identify the parent when the manifest is unreadable.
@@ -116,7 +169,7 @@ public record BackupDirectory(Path path) {
                     && Files.readAttributes(image, BasicFileAttributes.class).isRegularFile()) {
                 try (var in = Files.newInputStream(image)) {
                     BACKING_FILE
-                            .matcher(new String(in.readNBytes(QCOW_HEADER_BYTES), ISO_8859_1))
+                            .matcher(new String(in.readNBytes(Qcow2Header.MAX_BYTES), ISO_8859_1))
                             .results()
                             .forEach(match -> directoryNames.add(match.group(1)));
                 }
@@ -129,8 +182,64 @@ public record BackupDirectory(Path path) {
         return manifest().flatMap(BackupManifest::origin);
     }
 
-    /** Returns the VM's specification; empty if it is missing or invalid. */
+    /** Returns the VM's specification; empty if it is missing or invalid, or has a foreign disk. */
     public Optional<ObjectNode> specification() {
+        return uncheckedSpecification().filter(spec -> findForeignDisk(spec).isEmpty());
+    }
+
+    /** Describes why {@link #specification} is empty. */
+    String specificationProblem() {
+        return uncheckedSpecification()
+                .flatMap(BackupDirectory::findForeignDisk)
+                .map(disk ->
+                        "%s takes the disk '%s' from outside the backup"
+                                .formatted(SPEC_FILE, printable(disk.path("name").asText())))
+                .orElse(SPEC_FILE + " is missing or invalid");
+    }
+
+    /** Finds a disk that a restore would fill from, or let the guest write to, another file. */
+    private static Optional<JsonNode> findForeignDisk(ObjectNode spec) {
+        var backedUpDisks = backedUpDisks(spec);
+        return spec.path("disks")
+                .valueStream()
+                .filter(disk -> !isNeverSaved(disk))
+                .filter(disk ->
+                        disk.hasNonNull("path")
+                                || (disk.hasNonNull("image") && !backedUpDisks.contains(disk)))
+                .findFirst();
+    }
+
+    private static boolean isNeverSaved(JsonNode disk) {
+        var kind = disk.path("kind").asText();
+        return kind.equalsIgnoreCase("ephemeral")
+                || (kind.matches("(?i)shared|local") && disk.path("readOnly").booleanValue());
+    }
+
+    /**
+     * Returns a warning if the specification lets the guest read files of the server, such as an
+     * ISO. A backup does not contain those, so only the operator can tell whether they are right.
+     *
+     * @param isKnown whether the original VM uses a file
+     */
+    public static Optional<String> serverFilesWarning(ObjectNode spec, Predicate<String> isKnown) {
+        var devices =
+                Stream.concat(
+                        spec.path("cdroms").valueStream(),
+                        spec.path("disks").valueStream().filter(BackupDirectory::isNeverSaved));
+        return Stream.concat(
+                        Stream.of(spec.path("kernel"), spec.path("initrd")),
+                        devices.flatMap(device ->
+                                Stream.of(device, device.path("path"), device.path("image"))))
+                .map(JsonNode::asText)
+                .filter(file -> (file.contains("/") || file.contains(":")) && !isKnown.test(file))
+                .map(BackupDirectory::printable)
+                .reduce((first, second) -> first + ", " + second)
+                .map(
+                        "The backup lets the VM read files that are not in the backup. Check that they are meant for it: %s"
+                                ::formatted);
+    }
+
+    private Optional<ObjectNode> uncheckedSpecification() {
         try {
             return readJson(SPEC_FILE) instanceof ObjectNode spec
                     ? Optional.of(spec)
@@ -166,14 +275,21 @@ public record BackupDirectory(Path path) {
 
     private JsonNode readJson(String name) throws IOException {
         var file = path.resolve(name);
-        if (!Files.isRegularFile(file) || Files.size(file) > MIB) {
+        if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS) || Files.size(file) > MIB) {
             throw new IOException(file + " is not a regular file or exceeds 1 MiB");
         }
-        return JSON.readTree(file.toFile());
+        try (var in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+            return JSON.readTree(in.readNBytes((int) MIB));
+        }
     }
 
     public void writeJson(String name, Object json) throws IOException {
-        Files.writeString(path.resolve(name), JSON.writeValueAsString(json) + "\n");
+        Files.writeString(
+                path.resolve(name),
+                JSON.writeValueAsString(json) + "\n",
+                StandardOpenOption.CREATE,
+                StandardOpenOption.TRUNCATE_EXISTING,
+                LinkOption.NOFOLLOW_LINKS);
     }
 
     public List<String> fileNames() throws IOException {
@@ -221,7 +337,9 @@ public record BackupDirectory(Path path) {
         var spec = originalSpec.deepCopy();
         for (var disk : backedUpDisks(spec)) {
             var imageName = imageFileName(disk);
-            disk.put("image", pathOnServers.resolve(imageName).toString());
+            disk.put("image", BackupSources.backupImagePath(pathOnServers.toString(), imageName));
+            // A raw image would be read without the precautions of BackupImage.
+            disk.put("format", "qcow2");
             // Skip the "flash" disk, which is the UEFI variable store and has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
                     && disk.path("sizeMiB").asText("0").equals("0")) {
@@ -261,7 +379,7 @@ public record BackupDirectory(Path path) {
 
     /** Returns empty if the image is not a readable qcow2 file. */
     public Optional<Long> virtualSizeBytes(String imageName) {
-        if (!Files.isRegularFile(path.resolve(imageName))) {
+        if (!Files.isRegularFile(path.resolve(imageName), LinkOption.NOFOLLOW_LINKS)) {
             return Optional.empty();
         }
         try (var file = new RandomAccessFile(path.resolve(imageName).toFile(), "r")) {
@@ -287,12 +405,18 @@ public record BackupDirectory(Path path) {
                     .delete();
             return;
         }
-        for (var file : fileNames()) {
-            if (!file.equals(MANIFEST_FILE)) {
-                Files.delete(path.resolve(file));
+        // A symbolic link in the directory's place must not lead to the deletion of other files.
+        try (var directory = FileHandle.openDirectory(path)) {
+            for (var file : new BackupDirectory(directory.path()).fileNames()) {
+                if (!file.equals(MANIFEST_FILE)) {
+                    Files.delete(directory.path().resolve(file));
+                }
             }
+            Files.deleteIfExists(directory.path().resolve(MANIFEST_FILE));
+        } catch (FileSystemException e) {
+            // Its message has the handle's path, which tells the operator nothing.
+            throw new FileSystemException(path.toString(), null, e.getReason());
         }
-        Files.deleteIfExists(path.resolve(MANIFEST_FILE));
         Files.delete(path);
     }
 

@@ -22,6 +22,8 @@ import java.util.TreeMap;
  * @param snapshot the snapshot name, if the backup is a snapshot
  * @param baselines by disk name, the opaque records from which a later backup learns what has
  *     changed
+ * @param sourceDoubt why the disk copy that was read may have been wrong; empty for a trusted
+ *     backup
  */
 public record BackupManifest(
         int format,
@@ -34,11 +36,13 @@ public record BackupManifest(
         Optional<String> parent,
         boolean unchanged,
         Optional<String> snapshot,
-        Optional<Map<String, List<String>>> baselines) {
+        Optional<Map<String, List<String>>> baselines,
+        Optional<String> sourceDoubt) {
     public static final int FORMAT = 1;
 
     public BackupManifest {
         files = Collections.unmodifiableMap(new TreeMap<>(Map.copyOf(files)));
+        sourceDoubt = sourceDoubt.map(BackupDirectory::printable);
     }
 
     /** Returns whether an image was cloned from its disk, and therefore has no checksum. */

@@ -10,12 +10,14 @@ import dev.belay.model.CalendarRetention;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -116,6 +118,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 .map(NumberedBackup::backup)
                 .filter(newest ->
                         newest.manifest().filter(BackupManifest::hasClonedImage).isEmpty())
+                // A trusted backup must not inherit the blocks of a doubtful one.
+                .filter(newest ->
+                        newest.sourceDoubt().isEmpty() || context.sourceDoubt().isPresent())
                 .flatMap(newest ->
                         retention.isPresent()
                                 ? parentByCalendar(newest, retention.get(), now)
@@ -178,21 +183,31 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Removes older complete backups until {@code keepCount} are left. A backup is kept if another
-     * backup depends on it.
+     * Plans the removal of older backups until {@code keepCount} are left. A backup is kept if
+     * another backup depends on it, and so is the newest trusted one.
      *
-     * @param newestBackup the backup that was just completed; it is always kept
+     * @param newestBackup the backup that is being written or was just completed; it is always kept
      * @param directoriesInUse the directories whose files were needed by a VM when the backup began
      */
-    public PruneResult prune(
-            BackupDirectory newestBackup,
-            int keepCount,
-            Set<String> directoriesInUse,
-            RemovalGuard guard)
+    RemovalPlan planRemovals(
+            BackupDirectory newestBackup, int keepCount, Set<String> directoriesInUse)
             throws IOException {
         var newestOrigin =
                 matchingOrigin(newestBackup)
                         .orElseThrow(() -> new IOException(newestBackup.path().toString()));
+        var knownDamage = new KnownDamage();
+        var damage =
+                Optional.of(newestBackup)
+                        .filter(backup -> !backup.isUnfinished())
+                        .flatMap(knownDamage::find);
+        if (damage.isPresent()) {
+            return new RemovalPlan(
+                    List.of(),
+                    Map.of(),
+                    List.of(
+                            "this backup is damaged (%s), so no older backup was removed. Back up again"
+                                    .formatted(damage.get())));
+        }
         var warnings = new ArrayList<String>();
         var olderBackups = new ArrayList<NumberedBackup>();
         var unrelatedNames = new ArrayList<String>();
@@ -209,7 +224,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 if (isUnrelated(backup, newestOrigin)) {
                     unrelatedNames.add(backup.name());
                 }
-            } else if (BackupVerification.findMissingOrTruncatedFiles(backup).isEmpty()) {
+            } else if (knownDamage.find(backup).isEmpty()) {
                 olderBackups.add(new NumberedBackup(backup, sequence.get()));
             } else {
                 warnings.add(backup.name() + " is damaged and was neither counted nor removed");
@@ -220,15 +235,12 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                     "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; remove them manually when no longer needed"
                             .formatted(unrelatedNames.size(), unrelatedNames.getFirst()));
         }
-        var removed = new ArrayList<String>();
 
-        var newestChecksums = imageChecksums(newestBackup);
         var duplicates =
                 olderBackups.stream()
                         .filter(candidate ->
                                 newestOrigin.series().equals(BackupOptions.DAILY.series())
-                                        && imageChecksums(candidate.backup())
-                                                .equals(newestChecksums))
+                                        && isDuplicate(candidate.backup(), newestBackup))
                         .collect(toSet());
         var childrenByParent = BackupChain.childrenByParent(target, vm);
         var series =
@@ -245,8 +257,19 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                 Retention.selectByCalendar(
                                         series, retention, BackupSeries::creationTime))
                         .orElse(Set.of());
-        // Remove the newest first, so that every remaining backup still has its parent if pruning
-        // is interrupted.
+        var newestTrusted =
+                series.reversed().stream()
+                        .filter(backup -> backup.sourceDoubt().isEmpty())
+                        .findFirst();
+        var expiredNames = new HashSet<String>();
+        // A backup that is marked as removed is deleted along with its last child.
+        Predicate<String> isGoing =
+                name ->
+                        expiredNames.contains(name)
+                                || (childrenByParent.containsKey(name)
+                                        && BackupChain.isMarkedRemoved(
+                                                new BackupDirectory(target.resolve(name))));
+        // Children are newer than their parents, so they are decided first.
         for (var candidate :
                 Retention.selectForRemoval(
                                 olderBackups,
@@ -255,17 +278,40 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                 NumberedBackup::sequence)
                         .stream()
                         .sorted(Comparator.comparingLong(NumberedBackup::sequence).reversed())
+                        .map(NumberedBackup::backup)
                         .toList()) {
-            var name = candidate.backup().name();
-            if (!keptByCalendar.contains(candidate.backup())
-                    && childrenByParent.getOrDefault(name, Set.of()).isEmpty()) {
-                tryRemove(candidate.backup(), directoriesInUse, guard, childrenByParent)
+            if (!keptByCalendar.contains(candidate)
+                    && !newestTrusted.equals(Optional.of(candidate))
+                    && !BackupChain.isStillNeeded(candidate.name(), childrenByParent, isGoing)) {
+                findObstacle(candidate, directoriesInUse)
                         .ifPresentOrElse(
-                                reason -> warnings.addFirst(name + " was not removed: " + reason),
-                                () -> removed.addFirst(name));
+                                reason -> warnings.addFirst(notRemoved(candidate, reason)),
+                                () -> expiredNames.add(candidate.name()));
+            }
+        }
+        return RemovalPlan.of(series, backup -> expiredNames.contains(backup.name()), warnings);
+    }
+
+    /** Carries out a plan whose files were found intact. */
+    PruneResult remove(RemovalPlan plan, RemovalGuard guard) throws IOException {
+        var warnings = new ArrayList<>(plan.warnings());
+        var removed = new ArrayList<String>();
+        var childrenByParent = BackupChain.childrenByParent(target, vm);
+        // Remove the newest first, so that every remaining backup still has its parent if pruning
+        // is interrupted.
+        for (var backup : plan.removals()) {
+            if (childrenByParent.getOrDefault(backup.name(), Set.of()).isEmpty()) {
+                tryRemove(backup, guard, childrenByParent)
+                        .ifPresentOrElse(
+                                reason -> warnings.addFirst(notRemoved(backup, reason)),
+                                () -> removed.addFirst(backup.name()));
             }
         }
         return new PruneResult(removed, warnings);
+    }
+
+    private static String notRemoved(BackupDirectory backup, String reason) {
+        return backup.name() + " was not removed: " + reason;
     }
 
     /**
@@ -289,6 +335,20 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 : Optional.of(index - context.recordedBackupNames().size());
     }
 
+    /**
+     * An unfinished backup has no checksums yet, but two unchanged ones equal their common parent.
+     */
+    private static boolean isDuplicate(BackupDirectory older, BackupDirectory newest) {
+        return newest.isUnfinished()
+                ? Stream.of(older, newest)
+                                .allMatch(backup ->
+                                        backup.manifest()
+                                                .filter(BackupManifest::unchanged)
+                                                .isPresent())
+                        && older.parentBackup().equals(newest.parentBackup())
+                : imageChecksums(older).equals(imageChecksums(newest));
+    }
+
     private static Map<String, Checksum> imageChecksums(BackupDirectory backup) {
         var checksumsByFile =
                 new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
@@ -309,17 +369,28 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .isPresent();
     }
 
-    /** Deletes the backup, or returns the reason why it was kept. */
-    private static Optional<String> tryRemove(
-            BackupDirectory backup,
-            Set<String> directoriesInUse,
-            RemovalGuard guard,
-            Map<String, Set<String>> childrenByParent) {
+    /**
+     * Returns why the backup cannot be removed. Finding that out early spares the verification of
+     * its replacement, which would otherwise be repeated after every backup.
+     */
+    private static Optional<String> findObstacle(
+            BackupDirectory backup, Set<String> directoriesInUse) {
         try {
             BackupChain.requireUnused(backup, directoriesInUse);
             if (hasUnknownFiles(backup, backup.imageNames()::contains)) {
                 return Optional.of("it contains files that Belay did not write");
             }
+            return Optional.of("cannot delete " + backup.path())
+                    .filter(_ -> !Files.isWritable(backup.path()));
+        } catch (IOException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Deletes the backup, or returns the reason why it was kept. */
+    private static Optional<String> tryRemove(
+            BackupDirectory backup, RemovalGuard guard, Map<String, Set<String>> childrenByParent) {
+        try {
             guard.remove(
                     backup.path().toString(),
                     currentlyInUse -> {
@@ -355,7 +426,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         for (var backup : BackupDirectory.listIn(target)) {
             if (backup.isUnfinished()
                     && matchingOrigin(backup).isPresent()
-                    && !hasUnknownFiles(backup, file -> file.endsWith(".qcow2"))
+                    && !hasUnknownFiles(
+                            backup,
+                            file -> file.endsWith(".qcow2") || file.endsWith(DamageMarker.SUFFIX))
                     && lastWritten(backup).plus(ABANDONED_AFTER).isBefore(now)) {
                 backup.delete();
                 removed.add(backup.name());

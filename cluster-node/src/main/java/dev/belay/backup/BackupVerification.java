@@ -3,6 +3,8 @@ package dev.belay.backup;
 import dev.belay.job.ByteCounter;
 import dev.belay.model.ByteProgress;
 import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -81,6 +83,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                                                     new BackupDirectory(file.resolveSibling("")),
                                                     problem))
                             .ifPresent(problems::add));
+            problems.addAll(KnownDamage.findRefusedImages(backup));
         }
         var resultIfUndamaged =
                 checksumsByFile.isEmpty()
@@ -134,7 +137,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
         return problems.stream().distinct().toList();
     }
 
-    private static String ancestorProblem(BackupDirectory ancestor, String problem) {
+    static String ancestorProblem(BackupDirectory ancestor, String problem) {
         return "it depends on the backup %s, where %s".formatted(ancestor.name(), problem);
     }
 
@@ -146,8 +149,11 @@ public record BackupVerification(Integrity result, List<String> problems) {
         if (backup.isUnfinished()) {
             return List.of("it was never completed");
         }
+        if (Files.isSymbolicLink(backup.path())) {
+            return List.of("it is a symbolic link, not a directory");
+        }
         if (backup.specification().isEmpty()) {
-            return List.of(BackupDirectory.SPEC_FILE + " is missing or invalid");
+            return List.of(backup.specificationProblem());
         }
         if (!backup.hasManifestFile()) {
             return backup.imageNames().stream()
@@ -166,6 +172,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
             var file = backup.path().resolve(name).toFile();
             if (!file.isFile()) {
                 problems.add(name + " is missing");
+            } else if (Files.isSymbolicLink(file.toPath())) {
+                problems.add(name + " is a symbolic link");
             } else if (file.length() != checksum.bytes()) {
                 problems.add(
                         "%s has %d bytes instead of %d"
@@ -207,17 +215,23 @@ public record BackupVerification(Integrity result, List<String> problems) {
                         findMismatch(backup.path().resolve(name), checksum, bytesReadListener));
     }
 
-    private static Optional<String> findMismatch(
+    /** Reads one file, and records the result in its {@link DamageMarker}. */
+    static Optional<String> findMismatch(
             Path file, Checksum expected, LongConsumer bytesReadListener) {
         try {
             var actual =
                     expected.lacksHash()
                             ? Checksum.withoutHash(Files.size(file))
-                            : Checksum.of(file, bytesReadListener);
+                            : Checksum.of(file, bytesReadListener, LinkOption.NOFOLLOW_LINKS);
+            DamageMarker.update(file, !actual.equals(expected));
             return actual.equals(expected)
                     ? Optional.empty()
                     : Optional.of(file.getFileName() + " does not match its checksum");
         } catch (IOException e) {
+            // A file that cannot even be opened, or a canceled read, says nothing about the data.
+            if (!(e instanceof FileSystemException || e instanceof ClosedChannelException)) {
+                DamageMarker.update(file, true);
+            }
             return Optional.of(
                     "%s cannot be read (%s)".formatted(file.getFileName(), e.getMessage()));
         }

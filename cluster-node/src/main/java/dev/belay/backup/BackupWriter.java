@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -56,6 +57,7 @@ public final class BackupWriter {
     private Optional<BackupManifest> parentManifest = Optional.empty();
     private final Map<String, List<String>> baselines = new TreeMap<>();
     private final Set<Path> clonedImages = new HashSet<>();
+    private final FileVerifier verifier = new FileVerifier();
 
     /**
      * Creates the directory under its temporary name. This call must be fast, because the guest may
@@ -92,7 +94,8 @@ public final class BackupWriter {
                 parent.map(BackupDirectory::name),
                 unchanged,
                 snapshotName(),
-                Optional.of(baselines));
+                Optional.of(baselines),
+                series.context().sourceDoubt());
     }
 
     public Optional<String> snapshotName() {
@@ -108,14 +111,61 @@ public final class BackupWriter {
     /**
      * Chooses the parent, which is the backup that an incremental backup builds on. Call this after
      * {@link #assignSequenceNumber}.
+     *
+     * @return a warning if known damage forces a full backup
      */
-    public void chooseParent() throws IOException {
+    public Optional<String> chooseParent() throws IOException {
         var choice = series.findParent(createdAt, origin, parameters.keepCount());
         parent = choice.map(BackupSeries.Parent::backup);
+        var warning =
+                parent.flatMap(backup ->
+                        new KnownDamage()
+                                .find(backup)
+                                .map(problem ->
+                                        startNewChain(
+                                                "%s is damaged (%s)"
+                                                        .formatted(backup.name(), problem))));
         parentManifest = choice.flatMap(chosen -> chosen.newestDuplicate().manifest());
         // Record the parent in the manifest now, so that no other server prunes the parent while
         // this backup reads it.
         unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+        return warning;
+    }
+
+    /** Returns the warning for the operator. */
+    private String startNewChain(String damage) {
+        parent = Optional.empty();
+        unchanged = false;
+        return damage + ", so this is a full backup";
+    }
+
+    /**
+     * Verifies those files of the parent's chain that pruning will rely on, and falls back to a
+     * full backup if one is damaged. Pruning would find that too, but too late to save this backup.
+     *
+     * @return the reason for the fallback, if any
+     */
+    public Optional<String> verifyParentForPruning(Consumer<ByteProgress> progress) {
+        if (parent.isEmpty() || parameters.keepCount() == 0) {
+            return Optional.empty();
+        }
+        try {
+            if (unchanged) {
+                // The plan depends on whether this backup is a duplicate.
+                unfinishedBackup.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+            }
+            var files = new HashMap<>(planRemovals(unfinishedBackup).filesToVerify());
+            files.keySet().retainAll(RemovalPlan.requiredFiles(unfinishedBackup).keySet());
+            return verifier.findDamage(files, progress).map(this::startNewChain);
+        } catch (IOException | UncheckedIOException e) {
+            LOG.debug("Cannot plan the pruning for {}; it will be reported later", finalPath, e);
+            return Optional.empty();
+        }
+    }
+
+    private RemovalPlan planRemovals(BackupDirectory newestBackup) throws IOException {
+        return series.planRemovals(
+                newestBackup, parameters.keepCount(), parameters.protectedDirectories());
     }
 
     /**
@@ -129,15 +179,16 @@ public final class BackupWriter {
             return Optional.empty();
         }
         var parentBackup = parent.get();
-        var verification = BackupVerification.verify(parentBackup, progress);
+        var verification = verifier.verify(parentBackup, progress);
         if (verification.result() == BackupVerification.Integrity.INTACT) {
             return Optional.empty();
         }
-        parent = Optional.empty();
         return Optional.of(
-                "%s is damaged (%s), so this is a full backup"
-                        .formatted(
-                                parentBackup.name(), String.join("; ", verification.problems())));
+                startNewChain(
+                        "%s is damaged (%s)"
+                                .formatted(
+                                        parentBackup.name(),
+                                        String.join("; ", verification.problems()))));
     }
 
     /**
@@ -271,22 +322,52 @@ public final class BackupWriter {
         DurableFile.force(finalPath.resolveSibling(""));
     }
 
+    /** Follows the pruning, whose verification may take hours. */
+    public interface PruningListener {
+        /** May throw an exception to cancel the pruning. */
+        void onVerificationProgress(ByteProgress progress);
+
+        /** Returns whether to go on. The removals cannot be canceled afterward. */
+        default boolean beginRemovals() {
+            return true;
+        }
+    }
+
     /**
-     * Applies the retention limit. Failures are only warnings, because the new backup is still
-     * valid.
+     * Applies the retention limit, once the backups that replace the expired ones are found intact
+     * (safety rule 49). Failures are only warnings, because the new backup is still valid.
      */
-    public BackupSeries.PruneResult prune(RemovalGuard guard) {
+    public BackupSeries.PruneResult prune(RemovalGuard guard, PruningListener listener) {
         var warnings = new ArrayList<String>();
         if (parameters.keepCount() > 0) {
             try {
-                var pruned =
-                        series.prune(
-                                new BackupDirectory(finalPath),
-                                parameters.keepCount(),
-                                parameters.protectedDirectories(),
-                                guard);
-                removedBackups.addAll(pruned.removed());
-                warnings.addAll(pruned.warnings());
+                var newestBackup = new BackupDirectory(finalPath);
+                var plan = planRemovals(newestBackup);
+                var damage =
+                        verifier.findDamage(plan.filesToVerify(), listener::onVerificationProgress);
+                if (damage.isEmpty() && !plan.filesToVerify().isEmpty()) {
+                    // An operator may have removed a replacement while the files were read.
+                    plan = planRemovals(newestBackup);
+                    damage =
+                            verifier.findDamage(
+                                    plan.filesToVerify(), listener::onVerificationProgress);
+                }
+                if (damage.isPresent()) {
+                    boolean isAffected = new KnownDamage().find(newestBackup).isPresent();
+                    warnings.add(
+                            damage.get()
+                                    + ", so no older backup was removed"
+                                    + (isAffected
+                                            ? ". This backup depends on it, so back up again"
+                                            : ""));
+                } else if (listener.beginRemovals()) {
+                    var pruned = series.remove(plan, guard);
+                    removedBackups.addAll(pruned.removed());
+                    warnings.addAll(pruned.warnings());
+                }
+            } catch (CancellationException _) {
+                warnings.add(
+                        "older backups were not removed, because the verification was canceled");
             } catch (IOException | UncheckedIOException e) {
                 warnings.add("older backups were not removed: cannot read " + e.getMessage());
             }

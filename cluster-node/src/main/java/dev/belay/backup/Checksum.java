@@ -3,6 +3,7 @@ package dev.belay.backup;
 import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.function.LongConsumer;
@@ -17,8 +18,9 @@ public record Checksum(long bytes, String sha256) {
      * @param onBytesRead receives the length of each block that is read; may throw an exception to
      *     cancel the computation
      */
-    public static Checksum of(Path file, LongConsumer onBytesRead) throws IOException {
-        try (var in = Files.newInputStream(file)) {
+    public static Checksum of(Path file, LongConsumer onBytesRead, OpenOption... options)
+            throws IOException {
+        try (var in = Files.newInputStream(file, options)) {
             var digest = NativeDigest.of("SHA-256");
             var buffer = new byte[BUFFER_BYTES];
             long bytes = 0;

@@ -5,6 +5,7 @@ import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.OffsiteCopy;
+import dev.belay.model.VerificationRequest;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
 import dev.belay.os.Threads;
@@ -82,6 +83,7 @@ public final class LocalBackupStore implements BackupStore {
                     }
                 }
             }
+            var knownDamage = new KnownDamage();
             // Snapshots sort first, so that MAX_LISTED_BACKUPS drops ordinary backups rather than
             // snapshots.
             return backups.stream()
@@ -92,12 +94,16 @@ public final class LocalBackupStore implements BackupStore {
                                     .thenComparing(entry -> entry.getValue().created())
                                     .reversed())
                     .limit(MAX_LISTED_BACKUPS)
-                    .map(entry -> toListedBackup(entry.getKey(), entry.getValue()))
+                    .map(entry -> toListedBackup(entry.getKey(), entry.getValue(), knownDamage))
+                    // A backup that was pruned meanwhile would look damaged.
+                    .filter(backup ->
+                            backup.problem().isEmpty() || Files.exists(Path.of(backup.directory())))
                     .toList();
         });
     }
 
-    private static ListedBackup toListedBackup(BackupDirectory backup, BackupManifest manifest) {
+    private static ListedBackup toListedBackup(
+            BackupDirectory backup, BackupManifest manifest, KnownDamage knownDamage) {
         return new ListedBackup(
                 backup.path().toString(),
                 manifest.created(),
@@ -107,7 +113,8 @@ public final class LocalBackupStore implements BackupStore {
                         ? manifest.restoredBytes()
                         : manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
                 manifest.parent(),
-                BackupVerification.findMissingOrTruncatedFiles(backup).stream().findFirst());
+                knownDamage.find(backup),
+                manifest.sourceDoubt());
     }
 
     @Override
@@ -117,6 +124,15 @@ public final class LocalBackupStore implements BackupStore {
                 new ProgressJob(
                         "verify " + backup.name(), runningJob -> verify(backup, runningJob));
         return CompletableFuture.completedFuture(new ProgressChannel(job));
+    }
+
+    @Override
+    public CompletionStage<DataChannel> verifyDue(VerificationRequest request) {
+        return runInBackground(() -> {
+            var verification = ScheduledVerification.of(request);
+            return new ProgressChannel(
+                    new ProgressJob("verify backups of " + request.vm(), verification::run));
+        });
     }
 
     @Override
@@ -137,6 +153,7 @@ public final class LocalBackupStore implements BackupStore {
                         : backup.restoredSizeBytes(),
                 job::reportWaiting,
                 () -> requireIntact(backup, job));
+        backup.doubtWarning().map(ProgressLine::ofWarning).ifPresent(job::send);
         var spec = backup.specWithImagePaths(backup.specification().orElseThrow(), backup.path());
         job.send(
                 ProgressLine.succeeded(

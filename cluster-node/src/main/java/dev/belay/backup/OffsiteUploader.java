@@ -16,7 +16,6 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 
 /**
  * Copies finished backups to restic repositories, and applies a job's retention there. All methods
@@ -71,29 +70,34 @@ final class OffsiteUploader {
         // restic groups snapshots by host, so the series takes the host's place.
         var series =
                 backup.origin().map(origin -> origin.vmId() + "/" + origin.series()).orElseThrow();
-        send(restic, backup, series, progress::update);
+        send(restic, backup, series, progress);
         progress.finish();
         job.send(
                 ProgressLine.succeeded(Map.of("folder", copy.directory()))
-                        .withWarning(applyRetention(restic, copy, series)));
+                        .withWarning(applyRetention(restic, copy, series, tagsOf(backup))));
+    }
+
+    private static String tagsOf(BackupDirectory backup) {
+        return Restic.TAG + backup.sourceDoubt().map(_ -> "," + Restic.DOUBTFUL_TAG).orElse("");
     }
 
     private static void send(
-            Restic restic, BackupDirectory backup, String series, Consumer<ByteProgress> progress)
+            Restic restic, BackupDirectory backup, String series, UploadProgress progress)
             throws IOException {
         var tags =
                 String.join(
                         ",",
-                        Restic.TAG,
+                        tagsOf(backup),
                         Restic.VM_TAG + backup.vmName(),
                         Restic.BACKUP_TAG + backup.name());
         var arguments =
                 new ArrayList<>(
                         List.of("backup", "--ignore-inode", "--host", series, "--tag", tags));
         // With a parent, restic does not read the chain's earlier backups again.
-        restic.snapshots("--host", series).reversed().stream()
-                .findFirst()
-                .ifPresent(parent -> arguments.add("--parent=" + parent.id()));
+        var previous = restic.snapshots("--host", series).reversed().stream().findFirst();
+        requireNewFilesIntact(
+                backup, previous.map(Restic.Snapshot::chain).orElse(List.of()), progress);
+        previous.ifPresent(parent -> arguments.add("--parent=" + parent.id()));
         arguments.add("--");
         BackupChain.withAncestors(backup).forEach(member -> arguments.add(member.name()));
         var snapshotId = new AtomicReference<>("");
@@ -103,7 +107,7 @@ final class OffsiteUploader {
                     arguments,
                     message -> {
                         if (message.has("bytes_done")) {
-                            progress.accept(
+                            progress.update(
                                     new ByteProgress(
                                             message.path("bytes_done").asLong(),
                                             message.path("total_bytes").asLong()));
@@ -123,16 +127,50 @@ final class OffsiteUploader {
     }
 
     private static void requireComplete(BackupDirectory backup) throws IOException {
-        var problems = BackupVerification.findMissingOrTruncatedFiles(backup);
-        if (!problems.isEmpty()) {
+        var problem = new KnownDamage().find(backup);
+        if (problem.isPresent()) {
             throw new IOException(
-                    "%s is damaged or was removed: %s"
-                            .formatted(backup.name(), problems.getFirst()));
+                    "%s is damaged or was removed: %s".formatted(backup.name(), problem.get()));
         }
     }
 
-    /** A failure is only a warning, because the new copy is valid. */
-    private Optional<String> applyRetention(Restic restic, OffsiteCopy copy, String series) {
+    /**
+     * Verifies what restic will read, because the copy may replace an older one (safety rule 49).
+     * restic takes the other files from the previous copy, unless they were rewritten.
+     */
+    private static void requireNewFilesIntact(
+            BackupDirectory backup, List<String> previousChain, UploadProgress progress)
+            throws IOException {
+        var files = RemovalPlan.requiredFiles(backup);
+        if (BackupVerification.isUntouched(backup)) {
+            previousChain.forEach(name ->
+                    files.keySet()
+                            .removeIf(file -> file.startsWith(backup.path().resolveSibling(name))));
+        }
+        try (var verification =
+                new BackgroundVerification(
+                        listener -> new FileVerifier().findDamage(files, listener))) {
+            var damage =
+                    verification.await(bytes -> {
+                        progress.update(bytes);
+                        progress.report();
+                    });
+            if (damage.isPresent()) {
+                throw new IOException(
+                        damage.get()
+                                + ", so it was not copied. The next backup will be a full one");
+            }
+        }
+    }
+
+    /**
+     * A failure is only a warning, because the new copy is valid.
+     *
+     * @param tags selects the copies that the new one may replace; a doubtful one replaces no
+     *     trusted one
+     */
+    private Optional<String> applyRetention(
+            Restic restic, OffsiteCopy copy, String series, String tags) {
         var retention = copy.retention();
         var location = copy.repository().location();
         try {
@@ -141,7 +179,7 @@ final class OffsiteUploader {
                     "--host",
                     series,
                     "--tag",
-                    Restic.TAG,
+                    tags,
                     "--group-by=host",
                     "--keep-last=" + copy.keepLast(),
                     "--keep-daily=" + retention.days(),

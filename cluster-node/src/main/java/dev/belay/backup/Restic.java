@@ -23,6 +23,7 @@ import java.util.stream.Stream;
  */
 public final class Restic {
     static final String TAG = "belay";
+    static final String DOUBTFUL_TAG = "doubtful";
     static final String VM_TAG = "vm=";
     static final String BACKUP_TAG = "backup=";
 
@@ -33,7 +34,18 @@ public final class Restic {
     private final Map<String, String> environment;
     private final Runnable onActivity;
 
-    public record Snapshot(String id, String vm, String backup, Instant copiedAt) {}
+    /**
+     * One off-site copy.
+     *
+     * @param chain the names of the backups in it
+     */
+    public record Snapshot(
+            String id,
+            String vm,
+            String backup,
+            Instant copiedAt,
+            List<String> chain,
+            boolean isDoubtful) {}
 
     /**
      * Reads the credentials.
@@ -123,7 +135,15 @@ public final class Restic {
                                         json.path("id").asText(),
                                         tag(json, VM_TAG),
                                         tag(json, BACKUP_TAG),
-                                        Instant.parse(json.path("time").asText())));
+                                        Instant.parse(json.path("time").asText()),
+                                        json.path("paths")
+                                                .valueStream()
+                                                .map(path -> path.asText().replaceFirst(".*/", ""))
+                                                .toList(),
+                                        json.path("tags")
+                                                .valueStream()
+                                                .map(JsonNode::asText)
+                                                .anyMatch(DOUBTFUL_TAG::equals)));
                     }
                 });
         snapshots.sort(Comparator.comparing(Snapshot::copiedAt));

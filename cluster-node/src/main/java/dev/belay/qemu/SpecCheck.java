@@ -16,6 +16,7 @@ import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.Mounts;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageCheck;
+import dev.belay.qemu.image.SourceImage;
 import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.network.SpanningTree;
 import dev.belay.qemu.network.Taps;
@@ -290,7 +291,13 @@ public final class SpecCheck {
             return;
         }
         var disk = withDetectedFormat(BootOrder.firstAttachedDisk(spec).orElseThrow());
-        var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
+        BootLayout layout;
+        try (var source = SourceImage.open(disk, disk.path().orElseThrow())) {
+            layout = BootLayout.of(settings, source.qemuName(), disk.format());
+        } catch (HypervisorException e) {
+            problems.add(String.valueOf(e.getMessage()));
+            return;
+        }
         // A mismatch is not fatal while an ISO is inserted, because the user may be about to
         // install another operating system.
         boolean isMismatchFatal =

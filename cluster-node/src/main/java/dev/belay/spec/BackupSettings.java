@@ -21,7 +21,8 @@ public final class BackupSettings {
                 .put("keepLast", job.keepLast())
                 .put("keepDaily", job.retention().days())
                 .put("keepWeekly", job.retention().weeks())
-                .put("keepMonthly", job.retention().months());
+                .put("keepMonthly", job.retention().months())
+                .put("verifyEveryDays", job.verifyEveryDays());
     }
 
     public static JsonNode of(NamedTarget target) {

@@ -11,9 +11,9 @@ import { plural, time } from './words.js';
 /**
  * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null}} Target
  * @typedef {{began: string, ended: string, remark: string} | null} Attempt
- * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt}} VmResult
+ * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt}} VmResult
  * @typedef {{name: string, target: string, tag: string | null, everyHours: number, at: string, zone: string,
- *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, vms: VmResult[]}} Job
+ *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, vms: VmResult[]}} Job
  * @typedef {{vm: string, hasBackup: boolean, reason: string}} MissingVm
  */
 
@@ -49,6 +49,7 @@ const jobItem = (job, targets, me) => item(
   html`${job.tag ? `VMs tagged ${job.tag}` : 'All VMs'} to ${job.target},
     ${job.everyHours === 24 ? 'daily at' : `every ${job.everyHours} h from`} ${job.at} (${job.zone}).
     Keeps the last ${job.keepLast}, and ${job.keepDaily} daily, ${job.keepWeekly} weekly and ${job.keepMonthly} monthly.
+    ${job.verifyEveryDays ? `Verifies each backup every ${plural(job.verifyEveryDays, 'day')}.` : 'Never verifies its backups.'}
     ${job.vms.length ? results(job.vms) : html`<span class="refusal">It selects no VM.</span>`}`,
   operatesAllVms(me) ? html`
     ${button('Run now', { title: `Run ${job.name} now?`, text: 'Its VMs are backed up one at a time.', path: `backup-jobs/${job.name}/run` })}
@@ -59,15 +60,16 @@ const jobItem = (job, targets, me) => item(
 /** Failures are always shown. */
 function results(/** @type {VmResult[]} */ vms) {
   if (vms.length <= SHOWN) return vms.map(resultLine);
-  const failures = vms.filter(({ failed, copyFailed }) => failed || copyFailed);
+  const failures = vms.filter(({ failed, copyFailed, verifyFailed }) => failed || copyFailed || verifyFailed);
   return html`${failures.map(resultLine)}<details><summary>${vms.filter(({ saved }) => saved).length} of ${plural(vms.length, 'VM')} saved</summary>
     ${vms.filter((vm) => !failures.includes(vm)).map(resultLine)}</details>`;
 }
 
-const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
-  ${saved ? `saved ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}.
+const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
+  ${saved ? `saved ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}${verified ? `, verified ${time(verified.ended)}` : ''}.
   ${failed ? html`<span class="refusal">✕ Failed: ${explain(failed.remark)}</span>` : nothing}
-  ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${explain(copyFailed.remark)}</span>` : nothing}</div>`;
+  ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${explain(copyFailed.remark)}</span>` : nothing}
+  ${verifyFailed ? html`<span class="refusal">✕ Verification failed: ${explain(verifyFailed.remark)}</span>` : nothing}</div>`;
 
 /**
  * The dialog that adds or changes a job or target.
@@ -103,4 +105,5 @@ const editJob = (targets, taken, job) => settingsButton('job', 'A new or changed
   { label: 'Keep daily', name: 'keepDaily', now: '7' },
   { label: 'Keep weekly', name: 'keepWeekly', now: '4' },
   { label: 'Keep monthly', name: 'keepMonthly', now: '3' },
+  { label: 'Days between verifications (0 for never)', name: 'verifyEveryDays', placeholder: '30' },
 ], taken, job);

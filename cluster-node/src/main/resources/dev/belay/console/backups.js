@@ -11,7 +11,7 @@ import { bytes, time } from './words.js';
 /** @import { Session, Task, Vm } from './types.js' */
 
 /**
- * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string, state: string, vmId: string, detaches: string[]}} Backup
+ * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string, state: string, vmId: string, detaches: string[], sourceDoubt?: ?string}} Backup
  * @typedef {{vm: string, to: string, keep: ?number, at: string, zone: string, next: string, saved: ?{ended: string}, failed: ?{remark: string}}} Plan
  */
 
@@ -144,7 +144,8 @@ export const backupItem = (vm, me, backup, actions) => {
   return item(
     backup.name,
     html`${kind}, ${time(backup.created)}${backup.servers.length ? `, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}` : ''}
-      ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${explain(backup.problem)}</span>` : nothing}`,
+      ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${explain(backup.problem)}</span>` : nothing}
+      ${backup.sourceDoubt ? html`<span class="refusal">Doubtful, because ${backup.sourceDoubt}.</span>` : nothing}`,
     html`${backup.problem ? nothing : actions}
     ${(backup.snapshot ? mayOrder(me) : operatesAllVms(me)) ? button('Remove', {
     title: `Remove ${backup.name}?`, method: 'DELETE', path: pathOf(vm, backup),

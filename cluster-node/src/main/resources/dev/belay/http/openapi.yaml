@@ -2610,9 +2610,10 @@ components:
         keepDaily: {type: integer, format: int32, minimum: 0, maximum: 100, default: 7}
         keepWeekly: {type: integer, format: int32, minimum: 0, maximum: 100, default: 4}
         keepMonthly: {type: integer, format: int32, minimum: 0, maximum: 120, default: 3}
+        verifyEveryDays: {type: integer, format: int32, minimum: 0, maximum: 365, default: 30, description: After how many days each backup is verified again. 0 means never}
     BackupJob:
       type: object
-      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms]
+      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms, verifyEveryDays]
       properties:
         name: {type: string}
         target: {type: string}
@@ -2625,9 +2626,10 @@ components:
         keepWeekly: {type: integer, format: int32}
         keepMonthly: {type: integer, format: int32}
         vms: {type: array, items: {$ref: '#/components/schemas/BackupJobResult'}}
+        verifyEveryDays: {type: integer, format: int32}
     BackupJobResult:
       type: object
-      required: [vm, next, saved, failed, copied, copyFailed]
+      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         next: {type: string, nullable: true, format: date-time, description: Null until the VM has run}
@@ -2635,6 +2637,8 @@ components:
         failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt, if it failed'}
         copied: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest complete off-site copy'}
         copyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to copy, if it failed'}
+        verified: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest daily run that verified the backups that were due. Damage shows in the list of backups'}
+        verifyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to verify, if it could not be completed'}
     CatalogEntry:
       type: object
       required: [vm, deleted, backups]
@@ -2662,7 +2666,7 @@ components:
         pruningFailed: {type: boolean, description: 'Whether older off-site copies could not be removed after a successful copy'}
     Backup:
       type: object
-      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches]
+      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches, sourceDoubt]
       properties:
         name: {type: string}
         snapshot: {type: boolean}
@@ -2672,10 +2676,11 @@ components:
         servers: {type: array, items: {type: string}, description: The servers that can read it}
         bytes: {type: integer, format: int64, description: The size of its own files}
         parent: {type: string, nullable: true, description: The backup that it depends on. Null for a full one}
-        problem: {type: string, nullable: true, description: Why it cannot be restored}
+        problem: {type: string, nullable: true, description: 'Why it cannot be restored, including a failed verification'}
         state: {type: string, enum: [SAVED, SAVING, FAILED, UNAVAILABLE, MISSING], description: See docs/snapshots.md}
         vmId: {type: string, description: Tells its VM from others with the same name}
         detaches: {type: array, items: {type: string}, description: The disks that a revert to it would detach}
+        sourceDoubt: {type: string, nullable: true, description: Why the disk copy that it was read from may have been wrong. Null for a trusted backup}
     DeletedVm:
       type: object
       required: [vm, vmId, deleted, directories]

@@ -38,10 +38,9 @@ class BackupChainTest {
                                 "web-" + number,
                                 TestBackups.context("a", "web1", "manual"),
                                 keepCount);
-        writer.chooseParent();
-        var warning = writer.verifyParent(_ -> {});
+        var warning = writer.chooseParent().or(() -> writer.verifyParent(_ -> {}));
         writer.complete(512, _ -> {});
-        writer.prune(RemovalGuard.NONE);
+        writer.prune(RemovalGuard.NONE, _ -> {});
         return warning;
     }
 
@@ -155,14 +154,16 @@ class BackupChainTest {
 
         var pruneResult =
                 writer.prune(
-                        (_, removal) -> removal.run(Set.of(backupDirectory(2).path().toString())));
+                        (_, removal) -> removal.run(Set.of(backupDirectory(2).path().toString())),
+                        _ -> {});
 
         assertThat(pruneResult.warnings())
                 .singleElement()
                 .asString()
                 .contains("web-2", "still needs");
         assertThat(BackupDirectory.listIn(backupRoot)).hasSize(3);
-        assertThat(writer.prune(RemovalGuard.NONE).removed()).containsExactly("web-1", "web-2");
+        assertThat(writer.prune(RemovalGuard.NONE, _ -> {}).removed())
+                .containsExactly("web-1", "web-2");
     }
 
     @Test

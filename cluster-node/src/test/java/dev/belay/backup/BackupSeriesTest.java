@@ -56,7 +56,7 @@ class BackupSeriesTest {
         var slowWriter = backups.begin("slow", CONTEXT, 1);
         backups.saveAndPrune("later", CONTEXT, 1);
         slowWriter.complete(512, _ -> {});
-        assertThat(slowWriter.prune(RemovalGuard.NONE).removed()).isEmpty();
+        assertThat(slowWriter.prune(RemovalGuard.NONE, _ -> {}).removed()).isEmpty();
     }
 
     @Test
@@ -139,8 +139,9 @@ class BackupSeriesTest {
         backups.saveAndPrune("b", CONTEXT, 0);
         var backup = new BackupDirectory(targetDirectory.resolve("b"));
         var random = new Random(44);
+        var fileNames = backup.fileNames();
         for (int round = 0; round < 300; round++) {
-            var file = backup.path().resolve(backup.fileNames().get(round % 3));
+            var file = backup.path().resolve(fileNames.get(round % 3));
             var original = Files.readAllBytes(file);
             var corrupted = original.clone();
             corrupted[random.nextInt(corrupted.length)] ^= (byte) (1 << random.nextInt(8));

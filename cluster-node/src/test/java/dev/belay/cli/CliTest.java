@@ -235,6 +235,48 @@ class CliTest {
     }
 
     @Test
+    void restoreWarnsAboutDoubtAndAboutFilesOutsideBackup() throws IOException {
+        new TestBackups(directory)
+                .saveAndPrune(
+                        "odd",
+                        TestBackups.context("a", "1", "daily")
+                                .withSourceDoubt(Optional.of("the copies differ")),
+                        0);
+        var spec = directory.resolve("odd/vm.json");
+        Files.writeString(
+                spec,
+                "{\"kernel\": \"/boot/vmlinuz\", \"initrd\": \"/root/secret\","
+                        + Files.readString(spec).substring(1));
+        TestBackups.updateChecksum(spec);
+        Files.createSymbolicLink(directory.resolve("latest"), Path.of("odd"));
+
+        assertThat(belay("vm backup verify %s/latest".formatted(directory))).isZero();
+        assertThat(out()).contains("odd: intact", "doubtful, because the copies differ");
+        assertThat(belay("vm restore %s/odd --no-start".formatted(directory)))
+                .as("%s", err())
+                .isZero();
+        assertThat(err())
+                .contains(
+                        "doubtful, because the copies differ", "not in the backup", "/root/secret");
+    }
+
+    @Test
+    void backupJobVerifiesMonthlyUnlessToldOtherwise() {
+        assertThat(belay("backup target set nas /backup")).isZero();
+        var setJob = "backup job set all --target nas --all";
+
+        assertThat(belay(setJob)).isZero();
+        assertThat(out()).contains("every 30 day");
+        assertThat(belay(setJob + " --verify-every 7")).isZero();
+        assertThat(out()).contains("every 7 day");
+        assertThat(belay(setJob + " --verify-every never")).isZero();
+        assertThat(out()).contains("Never verifies");
+        assertThat(belay(setJob + " --verify-every weekly")).isEqualTo(2);
+        assertThat(belay(setJob + " --verify-every 366")).isEqualTo(1);
+        assertThat(err()).contains("verifyEveryDays", "365");
+    }
+
+    @Test
     void backupVerificationReportsEmptyDirectoryAsDamaged() throws IOException {
         new TestBackups(directory).saveAndPrune("good", TestBackups.context("a", "1", "daily"), 0);
         Files.createDirectory(directory.resolve("notes"));

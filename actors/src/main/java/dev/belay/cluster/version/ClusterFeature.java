@@ -6,6 +6,9 @@ package dev.belay.cluster.version;
  * supported version has a feature, so that its check and the old behavior get deleted.
  */
 public enum ClusterFeature {
+    /** A backup may be marked as doubtful, and the cluster log records damaged backups. */
+    BACKUP_INTEGRITY(5),
+
     /** A query for backups no longer repeats its list of VM IDs as one string. */
     VM_ID_LISTS(5),
 

@@ -3,6 +3,7 @@ package dev.belay.decision.alert;
 import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.status.BackupDamageConcern;
 import dev.belay.decision.status.BackupJobConcerns;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ObservedCluster;
@@ -48,7 +49,8 @@ public record ResolutionChecker(
         if (!cluster.isCurrent() || !cluster.view().quorum().hasQuorum()) {
             return STILL_OPEN;
         }
-        if (concern.id().startsWith(BackupJobConcerns.ID_PREFIX)) {
+        if (concern.id().startsWith(BackupJobConcerns.ID_PREFIX)
+                || concern.id().startsWith(BackupDamageConcern.ID_PREFIX)) {
             return RESOLVED;
         }
         var subject = concern.id().split("/", -1)[1];

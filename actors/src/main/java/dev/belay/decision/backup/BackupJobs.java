@@ -3,6 +3,7 @@ package dev.belay.decision.backup;
 import dev.belay.decision.Decision;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.model.JournalEvent;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Comparator;
@@ -45,13 +46,33 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
     public record RunBackupJob(String name) implements Input {}
 
     /**
-     * The result of backing up one VM, or of copying its backup off site.
+     * The result of backing up one VM, of copying its backup off site, or of verifying its backups.
      *
      * @param round the job's {@link JobResults#round} when the attempt began
      */
     public record JobAttempt(
-            String job, int round, VmName vm, boolean offsite, BackupAttempt attempt)
-            implements Input {}
+            String job,
+            int round,
+            VmName vm,
+            boolean offsite,
+            BackupAttempt attempt,
+            @Since(5) boolean verification)
+            implements Input {
+        public JobAttempt(String job, int round, JobResults.Step step, BackupAttempt attempt) {
+            this(
+                    job,
+                    round,
+                    step.vm(),
+                    step.kind() == JobResults.Kind.OFFSITE_COPY,
+                    attempt,
+                    step.kind() == JobResults.Kind.VERIFICATION);
+        }
+
+        JobResults.Step step() {
+            var kind = offsite ? JobResults.Kind.OFFSITE_COPY : JobResults.Kind.BACKUP;
+            return new JobResults.Step(vm, verification ? JobResults.Kind.VERIFICATION : kind);
+        }
+    }
 
     public sealed interface Event extends JournalEvent {}
 

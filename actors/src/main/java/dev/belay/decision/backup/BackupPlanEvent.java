@@ -7,6 +7,7 @@ import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 
 /** A change to backup schedules, backups or snapshots. These events are stored permanently. */
@@ -28,6 +29,18 @@ public sealed interface BackupPlanEvent extends JournalEvent {
 
     /** A backup is complete, whether scheduled or manual. */
     record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
+
+    /**
+     * The servers list other damaged backups of a VM than before.
+     *
+     * @param damage empty if none is left
+     */
+    record BackupDamageChanged(Instant at, VmName vm, String vmId, List<BackupDamage> damage)
+            implements BackupPlanEvent {
+        public BackupDamageChanged {
+            damage = List.copyOf(damage);
+        }
+    }
 
     /** A change of a snapshot's status. */
     sealed interface SnapshotEvent extends BackupPlanEvent {

@@ -6,6 +6,7 @@ import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -43,6 +44,13 @@ public sealed interface BackupPlanInput {
      * removed.
      */
     record RecordBackup(VmName vm, StoredBackup backup) implements BackupPlanInput {}
+
+    record RecordDamage(VmName vm, String vmId, List<BackupDamage> damage)
+            implements BackupPlanInput {
+        public RecordDamage {
+            damage = List.copyOf(damage);
+        }
+    }
 
     record RecordSnapshot(VmName vm, SnapshotRecord snapshot) implements BackupPlanInput {}
 

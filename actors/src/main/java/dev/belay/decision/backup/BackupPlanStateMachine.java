@@ -49,6 +49,8 @@ public final class BackupPlanStateMachine {
                     accepted(new BackupPlanEvent.SnapshotFailed(at, vm, snapshot));
             case BackupPlanInput.RecordSnapshot(var vm, var snapshot) ->
                     accepted(new BackupPlanEvent.SnapshotSaved(at, vm, snapshot));
+            case BackupPlanInput.RecordDamage(var vm, var vmId, var damage) ->
+                    accepted(new BackupPlanEvent.BackupDamageChanged(at, vm, vmId, damage));
             case BackupPlanInput.RemoveBackup(var vm, var vmId, var name, var directory) ->
                     accepted(new BackupPlanEvent.BackupRemoved(at, vm, vmId, name, directory));
             case BackupPlanInput.RestartSchedule(var vm, var planCreatedAt) ->
@@ -74,6 +76,7 @@ public final class BackupPlanStateMachine {
                             vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
             case BackupPlanEvent.BackupStored _,
                     BackupPlanEvent.SnapshotEvent _,
+                    BackupPlanEvent.BackupDamageChanged _,
                     BackupPlanEvent.BackupRemoved _ ->
                     state;
             case BackupAttempted(_, var vm, var attempt) ->

@@ -11,7 +11,27 @@ import java.util.stream.Stream;
  * after its disk.
  */
 public final class BackupSources {
+    private static final String TIMESTAMPED_DIRECTORY = ".*-\\d{8}-\\d{6}(-\\d+)?";
+
+    /** Means the same as one slash to every program, and to older releases. */
+    private static final String MARKED_ROOT = "///";
+
     private BackupSources() {}
+
+    /**
+     * Returns the path by which a restored VM refers to a backup's image. The path itself shows
+     * that the image is untrusted, even if the backup was renamed. The files beside the image
+     * cannot show that, because whoever replaces the image can also delete them (safety rule 50).
+     */
+    public static String backupImagePath(String directory, String imageName) {
+        var path = directory + "/" + imageName;
+        return isBackupImagePath(path) ? path : path.replaceFirst("^/", MARKED_ROOT);
+    }
+
+    /** Recognizes every result of {@link #backupImagePath}. */
+    public static boolean isBackupImagePath(String path) {
+        return path.startsWith(MARKED_ROOT) || path.matches(TIMESTAMPED_DIRECTORY + "/[^/]+");
+    }
 
     /**
      * Returns the directories of those source images that may belong to a backup: either the image
@@ -19,10 +39,11 @@ public final class BackupSources {
      */
     public static List<String> candidateDirectories(VmSpec spec) {
         return mirroredDisks(spec)
-                .filter(disk ->
-                        isImageNamedAfterDisk(disk)
-                                || imagePath(disk).matches(".*-\\d{8}-\\d{6}(-\\d+)?/[^/]+"))
-                .map(disk -> imagePath(disk).substring(0, imagePath(disk).lastIndexOf('/')))
+                .filter(disk -> isImageNamedAfterDisk(disk) || isBackupImagePath(imagePath(disk)))
+                .map(disk ->
+                        imagePath(disk)
+                                .substring(0, imagePath(disk).lastIndexOf('/'))
+                                .replaceFirst("^/+", "/"))
                 .distinct()
                 .toList();
     }

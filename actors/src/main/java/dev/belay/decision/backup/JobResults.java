@@ -2,6 +2,7 @@ package dev.belay.decision.backup;
 
 import dev.belay.decision.backup.BackupJobs.JobAttempt;
 import dev.belay.model.VmName;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.HashMap;
@@ -14,11 +15,20 @@ import java.util.function.UnaryOperator;
  *
  * @param round counts how often the job was scheduled. A VM without an attempt in this round is
  *     due, whatever the nodes' clocks say.
- * @param steps the results of each VM's backups and off-site copies
+ * @param steps the results of each VM's backups, off-site copies and verifications
  */
 public record JobResults(
         ScheduledJob job, int round, Instant scheduledAt, Map<Step, Outcome> steps) {
-    public record Step(VmName vm, boolean offsite) {}
+    /** How often a job looks for backups whose verification is due. */
+    private static final Duration VERIFICATION_CHECK_INTERVAL = Duration.ofDays(1);
+
+    public enum Kind {
+        BACKUP,
+        OFFSITE_COPY,
+        VERIFICATION
+    }
+
+    public record Step(VmName vm, Kind kind) {}
 
     public record Outcome(int round, Attempts attempts) {}
 
@@ -35,7 +45,7 @@ public record JobResults(
     }
 
     public JobResults with(JobAttempt result) {
-        var step = new Step(result.vm(), result.offsite());
+        var step = result.step();
         return contains(result)
                 ? this
                 : with(step, new Outcome(result.round(), attempts(step).with(result.attempt())));
@@ -44,7 +54,9 @@ public record JobResults(
     /** Clears the results of a VM that the job selects from now on. */
     public JobResults restartedFor(VmName vm, Instant at) {
         var none = new Outcome(round, Attempts.none(at));
-        return with(new Step(vm, false), none).with(new Step(vm, true), none);
+        return with(new Step(vm, Kind.BACKUP), none)
+                .with(new Step(vm, Kind.OFFSITE_COPY), none)
+                .with(new Step(vm, Kind.VERIFICATION), none);
     }
 
     private JobResults with(Step step, Outcome outcome) {
@@ -54,7 +66,7 @@ public record JobResults(
     }
 
     public boolean contains(JobAttempt result) {
-        return attempts(new Step(result.vm(), result.offsite())).isLatest(result.attempt());
+        return attempts(result.step()).isLatest(result.attempt());
     }
 
     public Attempts attempts(Step step) {
@@ -73,29 +85,41 @@ public record JobResults(
     /** Returns the directory of the VM's latest backup, unless that is already off site. */
     public Optional<String> uncopiedBackup(VmName vm) {
         var copied =
-                attempts(new Step(vm, true))
+                attempts(new Step(vm, Kind.OFFSITE_COPY))
                         .lastSuccess()
                         .flatMap(BackupPlan.BackupAttempt::directory);
-        return attempts(new Step(vm, false))
+        return attempts(new Step(vm, Kind.BACKUP))
                 .lastSuccess()
                 .flatMap(BackupPlan.BackupAttempt::directory)
                 .filter(directory -> !copied.equals(Optional.of(directory)));
     }
 
-    /** Returns a time that may be in the past, or empty if there is nothing to copy off site. */
+    /** Returns a time that may be in the past, or empty if there is nothing to copy or verify. */
     public Optional<Instant> nextAttemptAt(Step step, Instant now) {
         var attempts = attemptsInRound(step);
-        if (!step.offsite()) {
-            return Optional.of(attempts.nextAttemptAt(now, job::nextRunAfter));
-        }
-        // The VM whose last copy is oldest goes first, so that a slow link starves none.
-        return uncopiedBackup(step.vm())
-                .map(_ ->
-                        attempts.retryAt(now, job::nextRunAfter)
-                                .orElseGet(() -> attempts.dueAt(now, UnaryOperator.identity())));
+        return switch (step.kind()) {
+            case BACKUP -> Optional.of(attempts.nextAttemptAt(now, job::nextRunAfter));
+            // The VM whose last copy is oldest goes first, so that a slow link starves none.
+            case OFFSITE_COPY ->
+                    uncopiedBackup(step.vm())
+                            .map(_ ->
+                                    attempts.retryAt(now, job::nextRunAfter)
+                                            .orElseGet(() ->
+                                                    attempts.dueAt(now, UnaryOperator.identity())));
+            case VERIFICATION ->
+                    attempts(new Step(step.vm(), Kind.BACKUP))
+                            .lastSuccess()
+                            .filter(_ -> job.verifyEveryDays() > 0)
+                            .map(_ ->
+                                    attempts.nextAttemptAt(
+                                            now, time -> time.plus(VERIFICATION_CHECK_INTERVAL)));
+        };
     }
 
-    /** Returns why the step needs attention, if it has failed or is overdue. */
+    /**
+     * Returns why the step needs attention, if it has failed or is overdue. A verification is never
+     * overdue, because it may wait for days behind that of a large VM.
+     */
     public Optional<String> problem(Step step, Instant now) {
         if (nextAttemptAt(step, now).isEmpty()) {
             return Optional.empty();
@@ -108,7 +132,8 @@ public record JobResults(
                                         "It was due more than %d hours ago"
                                                 .formatted(BackupPlan.OVERDUE_AFTER.toHours()))
                                 .filter(_ ->
-                                        attemptsInRound(step)
-                                                .needsAttention(now, job::nextRunAfter)));
+                                        step.kind() != Kind.VERIFICATION
+                                                && attemptsInRound(step)
+                                                        .needsAttention(now, job::nextRunAfter)));
     }
 }

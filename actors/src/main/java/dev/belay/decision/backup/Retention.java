@@ -9,6 +9,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
@@ -51,6 +52,25 @@ public final class Retention {
                                 .thenComparingLong(sequenceNumber))
                 .limit(Math.clamp(olderBackups.size() + 1L - keepCount, 0, MAX_REMOVED))
                 .toList();
+    }
+
+    /**
+     * Chooses the backup that must be found intact before an expired one is removed (safety rule
+     * 49). A doubtful backup replaces only another doubtful one.
+     *
+     * @param newerBackups the newer backups that stay
+     * @param bytesToRead what the verification of a backup would cost
+     */
+    public static <B> Optional<B> selectReplacement(
+            B expired,
+            List<B> newerBackups,
+            Predicate<B> isDoubtful,
+            ToLongFunction<B> bytesToRead) {
+        return newerBackups.stream()
+                .filter(backup -> isDoubtful.test(expired) || !isDoubtful.test(backup))
+                .map(backup -> Map.entry(backup, bytesToRead.applyAsLong(backup)))
+                .min(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey);
     }
 
     /**

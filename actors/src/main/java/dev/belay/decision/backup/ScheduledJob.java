@@ -3,6 +3,7 @@ package dev.belay.decision.backup;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.CalendarRetention;
+import dev.belay.model.Since;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -16,6 +17,7 @@ import java.util.Optional;
  * @param tag empty to select all VMs
  * @param everyHours a divisor of 24
  * @param minuteOfDay the time of one of each day's runs, in the retention's time zone
+ * @param customVerifyEveryDays empty for the default, which is all that release 0.4.0 can store
  */
 public record ScheduledJob(
         String name,
@@ -24,8 +26,26 @@ public record ScheduledJob(
         int everyHours,
         int minuteOfDay,
         int keepLast,
-        CalendarRetention retention) {
+        CalendarRetention retention,
+        @Since(5) Optional<Integer> customVerifyEveryDays) {
     public static final int HOURS_PER_DAY = 24;
+    public static final int DEFAULT_VERIFY_EVERY_DAYS = 30;
+
+    public ScheduledJob(
+            String name,
+            String target,
+            Optional<String> tag,
+            int everyHours,
+            int minuteOfDay,
+            int keepLast,
+            CalendarRetention retention) {
+        this(name, target, tag, everyHours, minuteOfDay, keepLast, retention, Optional.empty());
+    }
+
+    /** Returns after how many days each backup is verified again, or 0 for never. */
+    public int verifyEveryDays() {
+        return customVerifyEveryDays.orElse(DEFAULT_VERIFY_EVERY_DAYS);
+    }
 
     public boolean selects(VmSpec spec) {
         return tag.stream().allMatch(spec.tags()::contains)

@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Reports failed or overdue backups and off-site copies. A job has one concern for each of the two,
- * because its VMs mostly fail for the same reason.
+ * Reports failed or overdue backups, off-site copies and verifications. A job has one concern for
+ * each kind, because its VMs mostly fail for the same reason.
  */
 public final class BackupJobConcerns {
     public static final String ID_PREFIX = "backup-job/";
@@ -29,34 +29,46 @@ public final class BackupJobConcerns {
             Instant now) {
         var concerns = new ArrayList<Concern>();
         for (var results : allResults) {
-            concern(results, false, vms, now).ifPresent(concerns::add);
+            concern(results, JobResults.Kind.BACKUP, vms, now).ifPresent(concerns::add);
+            concern(results, JobResults.Kind.VERIFICATION, vms, now).ifPresent(concerns::add);
             if (jobs.findTarget(results.job().target()).flatMap(NamedTarget::offsite).isPresent()) {
-                concern(results, true, vms, now).ifPresent(concerns::add);
+                concern(results, JobResults.Kind.OFFSITE_COPY, vms, now).ifPresent(concerns::add);
             }
         }
         return concerns;
     }
 
     private static Optional<Concern> concern(
-            JobResults results, boolean offsite, Collection<VmState.Present> vms, Instant now) {
+            JobResults results,
+            JobResults.Kind kind,
+            Collection<VmState.Present> vms,
+            Instant now) {
         var problems = new TreeMap<VmName, String>(Comparator.comparing(VmName::value));
         vms.stream()
                 .filter(results.job()::covers)
                 .forEach(vm ->
-                        results.problem(new JobResults.Step(vm.name(), offsite), now)
+                        results.problem(new JobResults.Step(vm.name(), kind), now)
                                 .ifPresent(problem -> problems.put(vm.name(), problem)));
         var job = results.job().name();
+        var idSuffix =
+                switch (kind) {
+                    case BACKUP -> "";
+                    case OFFSITE_COPY -> "/offsite";
+                    case VERIFICATION -> "/verification";
+                };
+        var title =
+                switch (kind) {
+                    case BACKUP -> "The backup job %s has not backed up %s";
+                    case OFFSITE_COPY -> "The backup job %s has not copied %s off site";
+                    case VERIFICATION -> "The backup job %s has not verified the backups of %s";
+                };
         return Optional.ofNullable(problems.firstEntry())
                 .map(first ->
                         Concern.notice(
-                                ID_PREFIX + job + (offsite ? "/offsite" : ""),
+                                ID_PREFIX + job + idSuffix,
                                 Concern.Kind.BACKUP,
-                                (offsite
-                                                ? "The backup job %s has not copied %s off site"
-                                                : "The backup job %s has not backed up %s")
-                                        .formatted(
-                                                job,
-                                                Phrases.joinNames(List.copyOf(problems.keySet()))),
+                                title.formatted(
+                                        job, Phrases.joinNames(List.copyOf(problems.keySet()))),
                                 "%s: %s."
                                         .formatted(
                                                 first.getKey(),

@@ -116,4 +116,14 @@ class AlertResolutionTest {
                                 Concern.Kind.ACCESS))
                 .contains(Alert.Transition.CLOSED);
     }
+
+    @Test
+    void damagedBackupIsResolvedEvenWithoutSchedule() {
+        assertThat(
+                        outcome(
+                                new ObservedClusterBuilder(),
+                                "backup-damage/web/id",
+                                Concern.Kind.BACKUP))
+                .contains(Alert.Transition.RESOLVED);
+    }
 }

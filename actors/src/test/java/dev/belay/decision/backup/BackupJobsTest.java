@@ -24,16 +24,15 @@ class BackupJobsTest {
     private static final ScheduledJob JOB =
             new ScheduledJob("all", "nas", Optional.empty(), 1, 210, 2, RETENTION);
     private static final VmName WEB = new VmName("web");
-    private static final JobResults.Step BACKUP = new JobResults.Step(WEB, false);
-    private static final JobResults.Step COPY = new JobResults.Step(WEB, true);
+    private static final JobResults.Step BACKUP = new JobResults.Step(WEB, JobResults.Kind.BACKUP);
+    private static final JobResults.Step COPY =
+            new JobResults.Step(WEB, JobResults.Kind.OFFSITE_COPY);
+    private static final JobResults.Step VERIFY =
+            new JobResults.Step(WEB, JobResults.Kind.VERIFICATION);
 
     private static BackupJobs.JobAttempt attempt(JobResults.Step step, Optional<String> directory) {
         return new BackupJobs.JobAttempt(
-                "all",
-                1,
-                WEB,
-                step.offsite(),
-                new BackupPlan.BackupAttempt(START, START, directory, "detail"));
+                "all", 1, step, new BackupPlan.BackupAttempt(START, START, directory, "detail"));
     }
 
     @Test
@@ -97,6 +96,36 @@ class BackupJobsTest {
                         failed.with(attempt(COPY, Optional.of("/backup/web-1")))
                                 .nextAttemptAt(COPY, START))
                 .isEmpty();
+    }
+
+    @Test
+    void verificationFollowsFirstBackupAndThenRunsDaily() {
+        var saved = JobResults.of(JOB, START).with(attempt(BACKUP, Optional.of("/backup/web-1")));
+        var verified = saved.with(attempt(VERIFY, Optional.of("/backup")));
+        var failed = saved.with(attempt(VERIFY, Optional.empty()));
+
+        assertThat(JobResults.of(JOB, START).nextAttemptAt(VERIFY, START)).isEmpty();
+        assertThat(saved.nextAttemptAt(VERIFY, START)).contains(START);
+        assertThat(verified.nextAttemptAt(VERIFY, START)).contains(START.plus(Duration.ofDays(1)));
+        assertThat(verified.uncopiedBackup(WEB)).contains("/backup/web-1");
+        assertThat(verified.problem(VERIFY, START.plus(Duration.ofDays(5)))).isEmpty();
+        assertThat(failed.problem(VERIFY, START)).contains("detail");
+        assertThat(failed.problem(BACKUP, START)).isEmpty();
+
+        var disabled =
+                failed.rescheduled(
+                        new ScheduledJob(
+                                "all",
+                                "nas",
+                                Optional.empty(),
+                                1,
+                                210,
+                                2,
+                                RETENTION,
+                                Optional.of(0)),
+                        START);
+        assertThat(disabled.nextAttemptAt(VERIFY, START)).isEmpty();
+        assertThat(disabled.problem(VERIFY, START)).isEmpty();
     }
 
     @Test

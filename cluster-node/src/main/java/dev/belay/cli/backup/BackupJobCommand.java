@@ -87,6 +87,7 @@ final class BackupJobCommand {
                     Stream.of(
                                     remark(vm, "failed", "FAILED. "),
                                     remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
+                                    remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
                                     remark(vm, "copied", "Off-site copy: ")
                                             .filter(_ ->
                                                     vm.at("/copied/pruningFailed").asBoolean()),
@@ -97,11 +98,20 @@ final class BackupJobCommand {
                     .put("vm", vm.path("vm").asText())
                     .put("saved", time(vm.at("/saved/began")))
                     .put("off-site", time(vm.at("/copied/ended")))
+                    .put("verified", time(vm.at("/verified/ended")))
                     .put("next", time(vm.path("next")))
                     .put("note", note.orElse(vm.hasNonNull("next") ? "-" : "It has never run"));
         }
         BackupCommand.printTable(
-                session, rows, "It selects no VM.", "vm", "saved", "off-site", "next", "note");
+                session,
+                rows,
+                "It selects no VM.",
+                "vm",
+                "saved",
+                "off-site",
+                "verified",
+                "next",
+                "note");
         session.println("");
     }
 
@@ -115,7 +125,8 @@ final class BackupJobCommand {
 
     private static String describe(JsonNode job) {
         int hours = job.path("everyHours").asInt();
-        return "%s: %s to %s, %s %s (%s). Keeps the last %s, and %s daily, %s weekly and %s monthly."
+        int verifyEveryDays = job.path("verifyEveryDays").asInt();
+        return "%s: %s to %s, %s %s (%s). Keeps the last %s, and %s daily, %s weekly and %s monthly. %s"
                 .formatted(
                         job.path("name").asText(),
                         job.hasNonNull("tag")
@@ -128,7 +139,10 @@ final class BackupJobCommand {
                         job.path("keepLast"),
                         job.path("keepDaily"),
                         job.path("keepWeekly"),
-                        job.path("keepMonthly"));
+                        job.path("keepMonthly"),
+                        verifyEveryDays > 0
+                                ? "Verifies each backup every %d day(s).".formatted(verifyEveryDays)
+                                : "Never verifies its backups.");
     }
 
     private static String path(String name) {

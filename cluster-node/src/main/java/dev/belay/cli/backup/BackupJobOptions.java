@@ -67,6 +67,13 @@ final class BackupJobOptions {
             description = "Months for which to keep one backup each. Default: 3")
     private Optional<Integer> keepMonthly = Optional.empty();
 
+    @Option(
+            names = "--verify-every",
+            paramLabel = "<days>|never",
+            description =
+                    "Verify each backup against its checksums after this many days. Default: 30")
+    private Optional<String> verifyEvery = Optional.empty();
+
     ObjectNode toJson() {
         if (all == tag.filter(text -> !text.isBlank()).isPresent()) {
             throw new ParameterException(
@@ -84,7 +91,17 @@ final class BackupJobOptions {
         keepDaily.ifPresent(count -> body.put("keepDaily", count));
         keepWeekly.ifPresent(count -> body.put("keepWeekly", count));
         keepMonthly.ifPresent(count -> body.put("keepMonthly", count));
+        verifyEvery.ifPresent(text -> body.put("verifyEveryDays", parseDays(text)));
         return body;
+    }
+
+    private int parseDays(String text) {
+        if (!text.matches("never|[0-9]{1,6}d?")) {
+            throw new ParameterException(
+                    command.commandLine(),
+                    "--verify-every must be a number of days or never, not '%s'".formatted(text));
+        }
+        return text.equals("never") ? 0 : Integer.parseInt(text.replace("d", ""));
     }
 
     private int everyHours() {

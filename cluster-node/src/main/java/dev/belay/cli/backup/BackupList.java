@@ -76,6 +76,27 @@ public record BackupList(Session session) {
                                         row.path("vmId").asText()));
     }
 
+    /** Removes the listed backups and snapshots that are damaged, and prints which. */
+    public void removeDamaged(List<ObjectNode> backups) throws InterruptedException {
+        var removed = ApiClient.MAPPER.createArrayNode();
+        for (var row : backups) {
+            // Servers that see different problems list the same directory in several rows.
+            var directory = directoryOrName(row);
+            if (isStoredOnAnyServer(row)
+                    && row.hasNonNull("problem")
+                    && filterByNameOrDirectory(backups, directory).stream()
+                            .allMatch(other -> other.hasNonNull("problem"))
+                    && !removed.findValuesAsText("folder").contains(directory)) {
+                removed.add(remove(row).body());
+                session.report("Removed " + directory);
+            }
+        }
+        session.println(
+                session.isJsonOutput()
+                        ? removed.toString()
+                        : "Removed %d damaged backup(s).".formatted(removed.size()));
+    }
+
     /**
      * Prints a table or JSON.
      *
@@ -138,6 +159,9 @@ public record BackupList(Session session) {
             if (row.has(field)) {
                 row.put(field, row.path(field).asText().replaceFirst("\\.\\d+", ""));
             }
+        }
+        if (row.hasNonNull("sourceDoubt") && !row.hasNonNull("problem")) {
+            row.put("problem", "doubtful, because " + row.path("sourceDoubt").asText());
         }
         if (isStoredOnAnyServer(row)) {
             row.put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(), 1 << 20));

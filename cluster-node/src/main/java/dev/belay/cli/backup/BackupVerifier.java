@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.groupingBy;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
 import dev.belay.backup.BackupVerification;
+import dev.belay.backup.KnownDamage;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
@@ -45,7 +46,28 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                             .formatted(path),
                     "Mount the backup storage and specify a directory created by belay vm backup.");
         }
-        return new BackupDirectory(path);
+        return new BackupDirectory(resolveLinkToSibling(path));
+    }
+
+    /** Follows a link such as "latest". Verification refuses one that leaves the directory. */
+    private static Path resolveLinkToSibling(Path path) {
+        try {
+            var realPath = path.toRealPath();
+            return Files.isSymbolicLink(path)
+                            && Files.isSameFile(realPath.resolve(".."), path.resolveSibling(""))
+                    ? path.resolveSibling(String.valueOf(realPath.getFileName()))
+                    : path;
+        } catch (IOException _) {
+            return path;
+        }
+    }
+
+    /** Returns a hint if a damaged backup could not be marked, or else an empty string. */
+    public static String unrecordedDamageHint(BackupDirectory damaged) {
+        return new KnownDamage().find(damaged).isPresent()
+                ? ""
+                : "The damage could not be recorded in %s, so lists of backups will not show it. Verify it again with write access, or remove it. "
+                        .formatted(damaged.path());
     }
 
     /** Lists the finished backups in a directory, including any that cannot be read. */
@@ -92,8 +114,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
     }
 
     /**
-     * Returns a hint that names the newest undamaged backup of the same VM and cluster. A backup
-     * without checksums can qualify.
+     * Returns a hint that names the newest undamaged and trusted backup of the same VM and cluster.
+     * A backup without checksums can qualify.
      */
     public String lastGoodBackupHint(BackupDirectory damaged) {
         var clusterId = damaged.origin().map(BackupManifest.Origin::clusterId);
@@ -101,6 +123,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         var backupsBySeries =
                 listBackups(damaged.path().resolveSibling("")).stream()
                         .filter(other -> !other.equals(damaged) && other.vmName().equals(vm))
+                        .filter(other -> other.sourceDoubt().isEmpty())
                         .filter(other ->
                                 clusterId.isEmpty()
                                         || other.origin()
@@ -137,7 +160,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                                 ? "The last good backup is " + backup.path()
                                 : "The newest other backup has no checksums: " + backup.path())
                 .orElse(
-                        "No other backup of this VM in that directory is intact. To salvage data, copy the .qcow2 files to another directory and create a VM from them.");
+                        "No other backup of this VM in that directory is intact and trusted. To salvage data, copy the .qcow2 files to another directory and create a VM from them.");
     }
 
     private static String describe(BackupManifest.Origin origin) {
@@ -172,9 +195,21 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                     .addObject()
                     .put("folder", backup.path().toString())
                     .put("result", verification.result().name())
+                    .put("sourceDoubt", backup.sourceDoubt().orElse(null))
                     .set("problems", ApiClient.MAPPER.valueToTree(verification.problems()));
+            if (verification.result() == BackupVerification.Integrity.DAMAGED) {
+                Optional.of(unrecordedDamageHint(backup).strip())
+                        .filter(hint -> !hint.isEmpty())
+                        .ifPresent(err::println);
+            }
             if (!session.isJsonOutput()) {
-                session.println(backup.path() + ": " + summary(backup, verification));
+                session.println(
+                        backup.path()
+                                + ": "
+                                + summary(backup, verification)
+                                + backup.sourceDoubt()
+                                        .map("; doubtful, because "::concat)
+                                        .orElse(""));
                 session.out().flush();
             }
         }
@@ -182,7 +217,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
             session.out().println(jsonResults);
         }
         if (results.contains(BackupVerification.Integrity.DAMAGED)) {
-            err.println("Remove or rename damaged backups, so that --keep does not count them.");
+            err.println(
+                    "Retention neither counts nor removes damaged backups. To remove them: belay vm backups <name> --remove-damaged");
             if (isSingleBackup) {
                 err.println(lastGoodBackupHint(root));
             }

@@ -1,7 +1,7 @@
 package dev.belay.cli.backup;
 
 import dev.belay.backup.BackupDirectory;
-import dev.belay.cli.client.ApiClient;
+import dev.belay.backup.BackupImage;
 import dev.belay.cli.client.CliException;
 import dev.belay.os.Tool;
 import java.io.IOException;
@@ -40,19 +40,17 @@ public final class ImageReadCheck {
 
     /** Reads the whole image by converting it to a target that discards the data. */
     private static boolean isReadable(Path image) throws IOException, InterruptedException {
-        // The image is untrusted, so do not follow its reference to a backing file.
-        var sourceOptions =
-                ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
-        sourceOptions.putObject("file").put("driver", "file").put("filename", image.toString());
-        var command =
-                List.of(
-                        System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
-                        "convert",
-                        "-n",
-                        "json:" + sourceOptions,
-                        "--target-is-zero",
-                        "--target-image-opts",
-                        "driver=null-co,size=1P");
-        return Tool.of(command).discardingOutput().spawn().waitFor() == 0;
+        try (var source = BackupImage.open(image)) {
+            var command =
+                    List.of(
+                            System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
+                            "convert",
+                            "-n",
+                            source.qemuName(),
+                            "--target-is-zero",
+                            "--target-image-opts",
+                            "driver=null-co,size=1P");
+            return Tool.of(command).discardingOutput().spawn().waitFor() == 0;
+        }
     }
 }

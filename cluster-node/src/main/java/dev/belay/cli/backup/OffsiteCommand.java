@@ -79,6 +79,7 @@ final class OffsiteCommand {
                                     rows.addObject()
                                             .put("vm", snapshot.vm())
                                             .put("backup", snapshot.backup())
+                                            .put("doubtful", snapshot.isDoubtful())
                                             .put(
                                                     "copied",
                                                     snapshot.copiedAt()
@@ -93,7 +94,8 @@ final class OffsiteCommand {
                                 "The repository has no backups.",
                                 "vm",
                                 "backup",
-                                "copied");
+                                "copied",
+                                "doubtful");
                     }
                 });
     }

@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Back up a running or stopped VM's disks, schedule daily backups, or verify backups.",
             "A running VM keeps running. Ctrl-C cancels the backup and leaves nothing behind.",
-            "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
+            "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster, and marks damaged files, so that no later backup builds on them. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
         })
 final class VmBackupCommand extends VmSubcommand {
     private static final int EXIT_NOT_VERIFIED = 3;
@@ -81,7 +81,7 @@ final class VmBackupCommand extends VmSubcommand {
             names = "--keep",
             paramLabel = "<number>",
             description =
-                    "Keep this many backups of the series; older ones are removed once the new backup is complete. Default: keep all")
+                    "Keep this many backups of the series; older ones are removed once a newer backup is known to be intact. Default: keep all")
     private Optional<Integer> keepCount = Optional.empty();
 
     @Option(

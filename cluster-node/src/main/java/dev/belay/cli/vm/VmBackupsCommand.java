@@ -10,8 +10,11 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** Implements {@code belay vm backups}, which lists backups and backup schedules. */
 @Command(
@@ -29,19 +32,34 @@ final class VmBackupsCommand extends VmSubcommand {
                     "List the backups and snapshots of deleted VMs, even if a new VM has the same name")
     private boolean forDeletedVms;
 
+    @Option(
+            names = "--remove-damaged",
+            description =
+                    "Remove the VM's backups and snapshots that are listed as damaged. This cannot be undone")
+    private boolean removesDamaged;
+
+    @Spec private CommandSpec commandSpec;
+
     @Override
     public Integer call() {
+        if (removesDamaged && vmName.isEmpty()) {
+            throw new ParameterException(
+                    commandSpec.commandLine(), "--remove-damaged needs a VM name");
+        }
         if (vmName.isPresent() || forDeletedVms) {
             return run(session -> {
                 var backupList = new BackupList(session);
                 boolean useDeletedVmList =
                         forDeletedVms || backupList.isDeletedVmWithBackups(vmName.get());
-                backupList.print(
+                var backups =
                         useDeletedVmList
                                 ? backupList.listForDeletedVms(vmName)
-                                : backupList.listForVm(vmName.get()),
-                        false,
-                        false);
+                                : backupList.listForVm(vmName.get());
+                if (removesDamaged) {
+                    backupList.removeDamaged(backups);
+                } else {
+                    backupList.print(backups, false, false);
+                }
             });
         }
         return run(session -> {

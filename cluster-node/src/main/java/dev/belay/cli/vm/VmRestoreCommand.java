@@ -2,6 +2,7 @@ package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
 import dev.belay.cli.backup.BackupPin;
@@ -121,7 +122,9 @@ final class VmRestoreCommand extends VmSubcommand {
             Session session, BackupDirectory backup, String name, boolean vmExists)
             throws IOException, InterruptedException {
         verifyBackup(session, backup);
-        var spec = writeSharedDisks(session, buildSpec(session, backup), backup.vmName());
+        var savedSpec = buildSpec(session, backup);
+        warnAboutServerFiles(session, savedSpec, backup.vmName());
+        var spec = writeSharedDisks(session, savedSpec, backup.vmName());
         var apiPath = "/vms?start=" + !noStart;
         Response response;
         if (vmExists) {
@@ -150,6 +153,20 @@ final class VmRestoreCommand extends VmSubcommand {
                 noStart
                         ? response
                         : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
+    }
+
+    private static void warnAboutServerFiles(Session session, ObjectNode spec, String originalName)
+            throws InterruptedException {
+        var originalVm =
+                originalName.isBlank()
+                        ? ""
+                        : session.client()
+                                .getIfExists(ApiPaths.vm(originalName))
+                                .map(vm -> vm.body().toString())
+                                .orElse("");
+        BackupDirectory.serverFilesWarning(
+                        spec, file -> originalVm.contains(TextNode.valueOf(file).toString()))
+                .ifPresent(warning -> session.err().println("WARNING: " + warning));
     }
 
     /** Returns the specification with the disks that were put on shared storage, if any. */
@@ -215,9 +232,10 @@ final class VmRestoreCommand extends VmSubcommand {
                     throw new CliException(
                             "The backup is damaged: %s. Nothing was changed."
                                     .formatted(String.join("; ", verification.problems())),
-                            "Remove or rename it, so that --keep does not count it. "
+                            BackupVerifier.unrecordedDamageHint(backup)
                                     + verifier.lastGoodBackupHint(backup));
         }
+        backup.doubtWarning().ifPresent(warning -> session.err().println("WARNING: " + warning));
     }
 
     private Response createVm(Session session, String apiPath, ObjectNode spec)

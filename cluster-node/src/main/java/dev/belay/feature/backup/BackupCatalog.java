@@ -1,6 +1,7 @@
 package dev.belay.feature.backup;
 
 import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.version.ClusterFeature;
@@ -23,9 +24,10 @@ import java.util.Set;
 
 /**
  * Lists a VM's backups and snapshots. The list merges two sources: the files on the servers, and
- * the snapshot records in the cluster log.
+ * the snapshot records in the cluster log. Each listing also updates the record of damaged backups.
  */
-public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
+public record BackupCatalog(
+        ClusterReader reader, ServerQueries serverQueries, EntityRequests entities) {
     /**
      * A VM that was recreated, for example from a backup, has several IDs. This limit ensures that
      * a query with those IDs fits into one cluster message.
@@ -50,6 +52,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
      * @param servers the servers that can read the backup
      * @param missingDisks the VM's disks that are not in the backup; reverting to the backup would
      *     detach them
+     * @param sourceDoubt why the disk copy that was read may have been wrong
      */
     public record BackupView(
             String name,
@@ -63,7 +66,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
             Optional<String> problem,
             State state,
             String vmId,
-            @WireName("detaches") List<String> missingDisks) {
+            @WireName("detaches") List<String> missingDisks,
+            Optional<String> sourceDoubt) {
         boolean matches(String nameOrPath) {
             return name.equals(nameOrPath)
                     || (!directory.isEmpty()
@@ -79,16 +83,23 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
         var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).toList();
         var vmIdsText = reader.supports(ClusterFeature.VM_ID_LISTS) ? "" : String.join(" ", vmIds);
-        return owner.targetDirectories().isEmpty()
-                ? Map.of()
-                : HandlerGroup.await(
-                        serverQueries.askAll(replyTo ->
-                                new ServerQueryHandler.ListBackups(
-                                        owner.vm(),
-                                        vmIdsText,
-                                        owner.targetDirectories(),
-                                        replyTo,
-                                        vmIds)));
+        Map<ServerName, ServerQueryHandler.BackupsListed> replies =
+                owner.targetDirectories().isEmpty()
+                        ? Map.of()
+                        : HandlerGroup.await(
+                                serverQueries.askAll(replyTo ->
+                                        new ServerQueryHandler.ListBackups(
+                                                owner.vm(),
+                                                vmIdsText,
+                                                owner.targetDirectories(),
+                                                replyTo,
+                                                vmIds)));
+        damageRecorder().record(owner, replies);
+        return replies;
+    }
+
+    DamageRecorder damageRecorder() {
+        return new DamageRecorder(reader, entities);
     }
 
     List<BackupView> merge(
@@ -159,7 +170,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
                 Optional.of(problem),
                 state,
                 owner.id(),
-                List.of());
+                List.of(),
+                Optional.empty());
     }
 
     private static BackupView toView(
@@ -176,7 +188,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
                 backup.problem(),
                 State.SAVED,
                 owner.id(),
-                owner.disksNotIn(backup.name()));
+                owner.disksNotIn(backup.name()),
+                backup.sourceDoubt());
     }
 
     /** Throws an API conflict error unless exactly one backup or snapshot matches. */

@@ -1,7 +1,10 @@
 package dev.belay.feature.backup;
 
 import dev.belay.cluster.BackupHistory;
+import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
+import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.status.BackupDamageConcern;
 import dev.belay.decision.status.BackupJobConcerns;
 import dev.belay.decision.status.Concern;
 import dev.belay.feature.Feature;
@@ -45,8 +48,21 @@ public final class BackupFeature {
                         node.settings().self().name());
         var removalGuard = new LockingBackupRemovalGuard(node.reader(), node.entities());
         node.inspector().ifPresent(inspector -> inspector.backups().setRemovalGuard(removalGuard));
-        var jobBackups = new JobRunner(node, withTaskTracking(backupStarter, node.tasks()), false);
-        var offsiteCopies = new JobRunner(node, backupStarter, true);
+        var jobBackups =
+                new JobRunner(
+                        node,
+                        withTaskTracking(backupStarter, node.tasks()),
+                        JobResults.Kind.BACKUP);
+        var offsiteCopies = new JobRunner(node, backupStarter, JobResults.Kind.OFFSITE_COPY);
+        var verifications = new JobRunner(node, backupStarter, JobResults.Kind.VERIFICATION);
+        var damageScanner =
+                new DamageScanner(
+                        history.owners(),
+                        new BackupCatalog(node.reader(), node.servers(), node.entities()),
+                        node.journal()::isLeader);
+        node.statusSources()
+                .addConcernSource(() ->
+                        node.reader().isCaughtUp() ? damageConcerns(history.owners()) : List.of());
         node.statusSources().addConcernSource(() -> jobConcerns(node));
         return new Feature(
                 api -> resources(api, backupStarter, history, snapshotRecorder),
@@ -58,7 +74,20 @@ public final class BackupFeature {
                             jobBackups.poll();
                         }),
                 new PeriodicTask("offsite-copies", "copy backups off site", offsiteCopies::poll),
+                new PeriodicTask("backup-verifications", "verify backups", verifications::poll),
+                damageScanner.task(),
                 new BackupReconciler(node, snapshotRecorder).task());
+    }
+
+    static List<Concern> damageConcerns(BackupOwners owners) {
+        return owners.ownersWithDamage().stream()
+                .map(owner ->
+                        BackupDamageConcern.of(
+                                owner.vm(),
+                                owner.id(),
+                                owner.deletedAt().isPresent(),
+                                owner.damage()))
+                .toList();
     }
 
     /** A node that lags behind would report results that are long outdated. */
@@ -91,7 +120,7 @@ public final class BackupFeature {
             BackupHistory history,
             SnapshotRecorder snapshotRecorder) {
         var backupResource = new BackupResource(api, backupService);
-        var catalog = new BackupCatalog(api.reader(), api.servers());
+        var catalog = new BackupCatalog(api.reader(), api.servers(), api.entities());
         var snapshotResource =
                 new SnapshotResource(
                         api, backupResource, catalog, history.owners(), snapshotRecorder);

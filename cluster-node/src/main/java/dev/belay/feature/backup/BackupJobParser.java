@@ -124,7 +124,14 @@ final class BackupJobParser {
                         fields.number("keepDaily", 0, 100, Optional.of(7)),
                         fields.number("keepWeekly", 0, 100, Optional.of(4)),
                         fields.number("keepMonthly", 0, 120, Optional.of(3)),
-                        zone));
+                        zone),
+                Optional.of(
+                                fields.number(
+                                        "verifyEveryDays",
+                                        0,
+                                        365,
+                                        Optional.of(ScheduledJob.DEFAULT_VERIFY_EVERY_DAYS)))
+                        .filter(days -> days != ScheduledJob.DEFAULT_VERIFY_EVERY_DAYS));
     }
 
     private static boolean isTimeZone(String text) {

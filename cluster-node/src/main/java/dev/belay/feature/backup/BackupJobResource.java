@@ -54,13 +54,15 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
             int keepDaily,
             int keepWeekly,
             int keepMonthly,
-            List<VmResultView> vms) {}
+            List<VmResultView> vms,
+            int verifyEveryDays) {}
 
     /**
      * One VM's results in a job.
      *
      * @param next empty until the VM has run
      * @param copied the latest complete off-site copy
+     * @param verified when the backups that were due were last verified
      */
     public record VmResultView(
             VmName vm,
@@ -68,7 +70,9 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
             Optional<BackupAttempt> saved,
             Optional<BackupAttempt> failed,
             Optional<BackupAttempt> copied,
-            Optional<BackupAttempt> copyFailed) {}
+            Optional<BackupAttempt> copyFailed,
+            Optional<BackupAttempt> verified,
+            Optional<BackupAttempt> verifyFailed) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -217,24 +221,36 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
                 retention.days(),
                 retention.weeks(),
                 retention.months(),
-                vms);
+                vms,
+                job.verifyEveryDays());
     }
 
     private static VmResultView resultView(
             JobResults results, NamedTarget target, VmState.Present vm) {
-        var step = new JobResults.Step(vm.name(), false);
+        var step = new JobResults.Step(vm.name(), JobResults.Kind.BACKUP);
         // Until a VM has run, any results belong to an earlier VM of that name.
         var backups =
                 Optional.of(results.attempts(step)).filter(_ -> vm.vm().diskHistory().hasVmRun());
         var copies =
                 backups.flatMap(_ -> target.offsite())
-                        .map(_ -> results.attempts(new JobResults.Step(vm.name(), true)));
+                        .map(_ ->
+                                results.attempts(
+                                        new JobResults.Step(
+                                                vm.name(), JobResults.Kind.OFFSITE_COPY)));
+        var verifications =
+                backups.filter(_ -> results.job().verifyEveryDays() > 0)
+                        .map(_ ->
+                                results.attempts(
+                                        new JobResults.Step(
+                                                vm.name(), JobResults.Kind.VERIFICATION)));
         return new VmResultView(
                 vm.name(),
                 backups.flatMap(_ -> results.nextAttemptAt(step, Instant.now())),
                 backups.flatMap(Attempts::lastSuccess),
                 backups.flatMap(Attempts::lastFailure),
                 copies.flatMap(Attempts::lastSuccess),
-                copies.flatMap(Attempts::lastFailure));
+                copies.flatMap(Attempts::lastFailure),
+                verifications.flatMap(Attempts::lastSuccess),
+                verifications.flatMap(Attempts::lastFailure));
     }
 }

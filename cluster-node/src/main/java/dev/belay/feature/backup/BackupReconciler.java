@@ -42,7 +42,7 @@ final class BackupReconciler {
         this.node = node;
         this.owners = node.model().backupHistory().owners();
         this.recorder = recorder;
-        this.catalog = new BackupCatalog(node.reader(), node.servers());
+        this.catalog = new BackupCatalog(node.reader(), node.servers(), node.entities());
     }
 
     PeriodicTask task() {

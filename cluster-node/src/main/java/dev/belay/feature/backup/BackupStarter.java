@@ -7,6 +7,7 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
@@ -20,6 +21,7 @@ import dev.belay.feature.vm.VmQueries;
 import dev.belay.http.HandlerGroup;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
+import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
@@ -85,7 +87,12 @@ record BackupStarter(
         }
         var jobs =
                 diskCopies.stream()
-                        .map(disks -> new BackupJob(parameters, disks, historyContext))
+                        .map(disks -> {
+                            // Why the copy on disks.server() may be wrong, such as "the VM's disk
+                            // copies differ".
+                            Optional<String> sourceDoubt = Optional.empty();
+                            return jobFor(reader, parameters, disks, historyContext, sourceDoubt);
+                        })
                         .toList();
         var startReply =
                 isStopped
@@ -102,6 +109,28 @@ record BackupStarter(
         return usesVss && !history.hasBackup(spec.name())
                 ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
                 : startReply;
+    }
+
+    static BackupJob jobFor(
+            ClusterReader reader,
+            BackupParameters parameters,
+            BackupJob.Disks disks,
+            Optional<BackupContext> context,
+            Optional<String> sourceDoubt) {
+        if (sourceDoubt.isEmpty() || reader.supports(ClusterFeature.BACKUP_INTEGRITY)) {
+            return new BackupJob(
+                    parameters, disks, context.map(known -> known.withSourceDoubt(sourceDoubt)));
+        }
+        // An older server cannot record the doubt, but at least this backup replaces no other.
+        LOG.warn("backup {} is doubtful, because {}", parameters.directory(), sourceDoubt.get());
+        return new BackupJob(
+                new BackupParameters(
+                        parameters.directory(),
+                        parameters.specification(),
+                        0,
+                        parameters.protectedDirectories()),
+                disks,
+                context);
     }
 
     /** A VM may start on any server while its shared disks are read, which spoils the backup. */

@@ -1,10 +1,14 @@
 package dev.belay.feature.backup;
 
+import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupJobHistory;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.backup.BackupJobs.JobAttempt;
+import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.CompleteDiskCopies;
 import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.backup.JobResults.Kind;
 import dev.belay.decision.backup.JobResults.Step;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
@@ -15,6 +19,8 @@ import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.OffsiteCopy;
 import dev.belay.model.ServerName;
+import dev.belay.model.VerificationRequest;
+import dev.belay.model.VmName;
 import dev.belay.os.Await;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Clock;
@@ -23,18 +29,19 @@ import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Runs either the backups or the off-site copies of all jobs, one at a time, while this node is the
- * Raft leader. The two have separate runners, so that a slow upload delays no backup.
+ * Runs the backups, the off-site copies or the verifications of all jobs, one at a time, while this
+ * node is the Raft leader. Each kind has its own runner, so that slow work delays no backup.
  */
 final class JobRunner {
     private final NodeContext node;
     private final BackupService backupService;
-    private final boolean offsite;
+    private final Kind kind;
     private final BackupJobHistory history;
 
     /** Kept until this node has read it back from the cluster log, or the work would run again. */
@@ -43,10 +50,10 @@ final class JobRunner {
     private record DueWork(
             JobResults results, NamedTarget target, VmState.Present vm, Instant dueAt) {}
 
-    JobRunner(NodeContext node, BackupService backupService, boolean offsite) {
+    JobRunner(NodeContext node, BackupService backupService, Kind kind) {
         this.node = node;
         this.backupService = backupService;
-        this.offsite = offsite;
+        this.kind = kind;
         this.history = node.model().backupHistory().jobs();
     }
 
@@ -82,22 +89,28 @@ final class JobRunner {
 
     private Stream<DueWork> dueWork(JobResults results) {
         var now = Instant.now();
-        return findTarget(results)
-                .filter(target -> !offsite || target.offsite().isPresent())
-                .stream()
+        return findTarget(results).filter(this::isPossibleFor).stream()
                 .flatMap(target ->
                         node.reader().vms().stream()
                                 .filter(results.job()::covers)
                                 .flatMap(vm ->
                                         results
-                                                .nextAttemptAt(new Step(vm.name(), offsite), now)
+                                                .nextAttemptAt(new Step(vm.name(), kind), now)
                                                 .filter(dueAt ->
                                                         !dueAt.isAfter(now)
-                                                                && (offsite
+                                                                && (kind != Kind.BACKUP
                                                                         || isReadyForBackup(vm)))
                                                 .map(dueAt ->
                                                         new DueWork(results, target, vm, dueAt))
                                                 .stream()));
+    }
+
+    private boolean isPossibleFor(NamedTarget target) {
+        return switch (kind) {
+            case BACKUP -> true;
+            case OFFSITE_COPY -> target.offsite().isPresent();
+            case VERIFICATION -> node.reader().supports(ClusterFeature.BACKUP_INTEGRITY);
+        };
     }
 
     private Optional<NamedTarget> findTarget(JobResults results) {
@@ -114,34 +127,92 @@ final class JobRunner {
     private Optional<JobAttempt> run(DueWork work) throws InterruptedException {
         var job = work.results().job();
         var startedAt = Instant.now();
-        var reply =
-                offsite
-                        ? CompletableFuture.completedFuture(startCopy(work))
-                        : backupService.start(
-                                work.vm(),
-                                BackupParametersFactory.create(
-                                        node.reader(),
-                                        work.vm().spec(),
-                                        work.target().directory(),
-                                        job.keepLast(),
-                                        startedAt),
-                                job.options());
+        var result =
+                switch (kind) {
+                    case BACKUP ->
+                            await(
+                                    work,
+                                    startedAt,
+                                    backupService.start(
+                                            work.vm(),
+                                            BackupParametersFactory.create(
+                                                    node.reader(),
+                                                    work.vm().spec(),
+                                                    work.target().directory(),
+                                                    job.keepLast(),
+                                                    startedAt),
+                                            job.options()));
+                    case OFFSITE_COPY ->
+                            await(
+                                    work,
+                                    startedAt,
+                                    CompletableFuture.completedFuture(startCopy(work)));
+                    case VERIFICATION -> verify(work, startedAt);
+                };
+        return result.map(attempt ->
+                new JobAttempt(
+                        job.name(),
+                        work.results().round(),
+                        new Step(work.vm().name(), kind),
+                        attempt));
+    }
+
+    private Optional<BackupAttempt> await(
+            DueWork work, Instant startedAt, CompletionStage<Reply<Source<ProgressLine, ?>>> reply)
+            throws InterruptedException {
         BooleanSupplier shouldContinue =
                 () ->
                         node.journal().isLeader()
-                                && history.find(job.name())
+                                && history.find(work.results().job().name())
+                                        .filter(results ->
+                                                kind != Kind.VERIFICATION
+                                                        || results.job().verifyEveryDays() > 0)
                                         .flatMap(this::findTarget)
                                         .equals(Optional.of(work.target()));
         return new BackupMonitor(
-                        node.system(), Clock.systemUTC(), startedAt, offsite, shouldContinue)
-                .awaitResult(reply)
-                .map(attempt ->
-                        new JobAttempt(
-                                job.name(),
-                                work.results().round(),
-                                work.vm().name(),
-                                offsite,
-                                attempt));
+                        node.system(),
+                        Clock.systemUTC(),
+                        startedAt,
+                        kind == Kind.OFFSITE_COPY,
+                        shouldContinue)
+                .awaitResult(reply);
+    }
+
+    /** Uses every server that has backups of the VM, because the target may not be shared. */
+    private Optional<BackupAttempt> verify(DueWork work, Instant startedAt)
+            throws InterruptedException {
+        var job = work.results().job();
+        var vm = work.vm().name();
+        var request =
+                new VerificationRequest(
+                        node.model().backupHistory().clusterId().orElseThrow(),
+                        vm,
+                        job.options().series(),
+                        work.target().directory(),
+                        job.verifyEveryDays());
+        var result = Optional.<BackupAttempt>empty();
+        for (var server : node.servers().reachableServers()) {
+            var reply =
+                    start(
+                            server,
+                            "Verification of the backups of " + vm,
+                            vm,
+                            replyTo -> new ServerQueryHandler.VerifyDueBackups(request, replyTo));
+            if (reply instanceof Reply.Done<?>) {
+                result = await(work, startedAt, CompletableFuture.completedFuture(reply));
+                if (result.flatMap(BackupAttempt::directory).isEmpty()) {
+                    return result;
+                }
+            }
+        }
+        return result.or(() ->
+                Optional.of(
+                        new BackupAttempt(
+                                startedAt,
+                                Instant.now(),
+                                Optional.empty(),
+                                "No server that is up can read its backups in "
+                                        + request.target())));
     }
 
     /** Uses the first server that has the backup. */
@@ -156,26 +227,35 @@ final class JobRunner {
                         job.retention());
         for (var server : node.servers().reachableServers()) {
             var reply =
-                    Await.result(
-                            node.servers()
-                                    .openStream(
-                                            server,
-                                            replyTo ->
-                                                    new ServerQueryHandler.CopyOffsite(
-                                                            copy, replyTo))
-                                    .exceptionally(_ -> Reply.conflict("no response")));
+                    start(
+                            server,
+                            "Off-site copy of " + vm,
+                            vm,
+                            replyTo -> new ServerQueryHandler.CopyOffsite(copy, replyTo));
             if (reply instanceof Reply.Done<?>) {
-                return reply.map(streams ->
-                        node.tasks()
-                                .track(
-                                        "backUpVm",
-                                        "Off-site copy of " + vm,
-                                        Optional.of(vm),
-                                        ProgressChannel.decode(streams)
-                                                .map(line -> withServer(line, server))));
+                return reply;
             }
         }
         return Reply.conflict("No server that is up can read " + copy.directory());
+    }
+
+    private Reply<Source<ProgressLine, ?>> start(
+            ServerName server,
+            String title,
+            VmName vm,
+            ServerQueries.Query<ServerQueryHandler.ChannelOpened> query) {
+        return Await.result(
+                        node.servers()
+                                .openStream(server, query)
+                                .exceptionally(_ -> Reply.conflict("no response")))
+                .map(streams ->
+                        node.tasks()
+                                .track(
+                                        "backUpVm",
+                                        title,
+                                        Optional.of(vm),
+                                        ProgressChannel.decode(streams)
+                                                .map(line -> withServer(line, server))));
     }
 
     private static ProgressLine withServer(ProgressLine line, ServerName server) {

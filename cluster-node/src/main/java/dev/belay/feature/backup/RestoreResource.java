@@ -32,6 +32,7 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
@@ -126,9 +127,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var vm = VmResource.parseName(name);
         var cloneName = requireUnusedName(SnapshotResource.requiredParameter(query, "as"), request);
         var storage = storageChoice(query, request);
-        var action = vmCreationAction(vm, cloneName, storage, request);
         var backupName = query.text("from");
         var owner = snapshotResource.findOwner(vm, query);
+        var action = vmCreationAction(owner, cloneName, storage, request);
         return respondWithTask(
                 request,
                 "Clone %s as %s".formatted(vm, cloneName),
@@ -178,12 +179,14 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var vm = VmResource.parseName(name);
         var backupName = SnapshotResource.requiredParameter(query, "from");
         var restoredName = requireUnusedName(query.text("as").orElse(name), request);
-        var action = vmCreationAction(vm, restoredName, storageChoice(query, request), request);
+        var storage = storageChoice(query, request);
+        var owner = snapshotResource.findOwner(vm, query);
+        var action = vmCreationAction(owner, restoredName, storage, request);
         return respondWithTask(
                 request,
                 "Restore " + restoredName,
                 restoredName,
-                verifyAndApply(snapshotResource.findOwner(vm, query), backupName, action));
+                verifyAndApply(owner, backupName, action));
     }
 
     private VmName requireUnusedName(String text, HttpRequest request) {
@@ -199,13 +202,25 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private RestoreAction vmCreationAction(
-            VmName original, VmName name, StorageChoice storage, HttpRequest request) {
+            BackupOwner owner, VmName name, StorageChoice storage, HttpRequest request) {
+        var original = owner.vm();
         return (server, spec, _) -> {
+            var filesWarning =
+                    BackupDirectory.serverFilesWarning(
+                            spec, file -> owner.spec().files().anyMatch(file::equals));
             if (!name.equals(original)) {
                 BackupDirectory.renameVmInSpec(spec, name.value(), false);
             }
             return new SharedDiskRestore(api, spec, storage, original.value())
-                    .run(server, () -> successResult(name, restorer(request).create(spec)));
+                    .run(
+                            server,
+                            () ->
+                                    successResult(
+                                            name,
+                                            Stream.of(restorer(request).create(spec), filesWarning)
+                                                    .flatMap(Optional::stream)
+                                                    .reduce((first, second) ->
+                                                            first + " " + second)));
         };
     }
 

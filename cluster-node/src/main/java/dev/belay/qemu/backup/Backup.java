@@ -7,6 +7,8 @@ import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressStream;
+import dev.belay.model.BackupContext;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
@@ -21,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -153,6 +156,13 @@ public final class Backup {
                             SnapshotHandle.watchFreeSpace(settings, workerExited, this::abort));
         }
         try {
+            job.context()
+                    .flatMap(BackupContext::sourceDoubt)
+                    .ifPresent(doubt ->
+                            reporter.send(
+                                    ProgressLine.ofWarning(
+                                            "this backup is doubtful, because %s. Retention keeps the last trusted backup"
+                                                    .formatted(doubt))));
             writer.assignSequenceNumber();
             writer.removeAbandonedBackups();
             copy(disks, queue);
@@ -178,13 +188,8 @@ public final class Backup {
                                 bytesRead.doneBytes(),
                                 bytesRead.totalBytes());
                     });
+            var pruneResult = writer.prune(removalGuard, new PruningProgress());
             reporter.reportPercent(100);
-            // Pruning cannot be canceled once it has begun.
-            isPruning = true;
-            var pruneResult =
-                    abortReason.isEmpty()
-                            ? writer.prune(removalGuard)
-                            : new BackupSeries.PruneResult(List.of(), List.of());
             // Set the flag before reporting the result, so that the client's next request does not
             // find this backup active.
             isFinished = true;
@@ -200,6 +205,24 @@ public final class Backup {
         } finally {
             var _ = queueSlot.thenAccept(BulkQueue.Slot::close);
             workerExited.countDown();
+        }
+    }
+
+    /** The backup is complete by now, so an abort ends only the pruning. */
+    private final class PruningProgress implements BackupWriter.PruningListener {
+        @Override
+        public void onVerificationProgress(ByteProgress progress) {
+            if (!abortReason.isEmpty()) {
+                throw new CancellationException(abortReason);
+            }
+            lastProgressAt = TimeMark.now();
+            reporter.reportBytes(100, progress.doneBytes(), progress.totalBytes());
+        }
+
+        @Override
+        public boolean beginRemovals() {
+            isPruning = true;
+            return abortReason.isEmpty();
         }
     }
 

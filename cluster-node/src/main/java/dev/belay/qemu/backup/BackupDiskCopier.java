@@ -16,9 +16,9 @@ import java.util.function.LongConsumer;
 
 /**
  * Copies a snapshot of a VM's disks into a backup. An incremental backup depends on a chain of
- * earlier backups. If it has to compare a whole disk, or the chain was touched, it verifies the
- * chain. Verifying during the copy shortens the job, so the snapshot can be released sooner. All
- * methods block.
+ * earlier backups. If it has to compare a whole disk, or the chain was touched, or it is about to
+ * replace an older chain, it verifies the chain. Verifying during the copy shortens the job, so the
+ * snapshot can be released sooner. All methods block.
  */
 final class BackupDiskCopier {
     /**
@@ -67,7 +67,7 @@ final class BackupDiskCopier {
                     .ifPresent(changes ->
                             writer.setBaselines(source.spec().name(), changes.baselines()));
         }
-        writer.chooseParent();
+        writer.chooseParent().map(ProgressLine::ofWarning).ifPresent(reporter::send);
         var damage = copyWhileVerifyingChain(plan(sources));
         if (damage.isPresent()) {
             reporter.send(ProgressLine.ofWarning(damage.get()));
@@ -127,7 +127,6 @@ final class BackupDiskCopier {
                 if (!copy(disks)) {
                     writer.markUnchanged();
                 }
-                return Optional.empty();
             } catch (HypervisorException e) {
                 if (BackupTarget.isFull(e)) {
                     throw e;
@@ -135,6 +134,7 @@ final class BackupDiskCopier {
                 return Optional.of(
                         writer.verifyParent(this::reportVerification).orElseThrow(() -> e));
             }
+            return writer.verifyParentForPruning(this::reportVerification);
         }
         try (var chainCheck = new BackgroundVerification(writer::verifyParent)) {
             boolean changed;

@@ -1,13 +1,17 @@
 package dev.belay.qemu.backup;
 
+import dev.belay.os.FileHandle;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.image.QemuImgCommand;
+import dev.belay.qemu.image.SourceImage;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.Map;
 import java.util.function.LongConsumer;
 
 /** Writes the compressed images of a backup with qemu-img. All methods block. */
@@ -89,7 +93,15 @@ final class BackupImages {
     }
 
     private DataMap readBaseMap(Path base, Path target) throws IOException {
-        return readDataMap(target.resolveSibling(base).toString(), "qcow2");
+        try (var earlierImage = openBase(base, target)) {
+            return readDataMap(earlierImage.qemuName(), "qcow2");
+        }
+    }
+
+    /** Avoids "..", which would leave the backup storage if the new directory became a link. */
+    private static SourceImage openBase(Path base, Path target) {
+        return SourceImage.openBackup(
+                target.resolveSibling("").resolveSibling(base.subpath(1, base.getNameCount())));
     }
 
     private boolean saveDifferences(
@@ -105,11 +117,15 @@ final class BackupImages {
                         (long) chunksToCompare.cardinality() << DataMap.CHUNK_BITS,
                         1,
                         dataMap.imageSize());
-        var chunkOverlayFile = Path.of(target + ".ranges.qcow2");
-        try {
+        try (var earlierImage = openBase(base, target);
+                var chunkOverlayFile = FileHandle.createInMemory()) {
             var source =
                     ChunkOverlayImage.write(
-                            chunkOverlayFile, disk, dataMap.imageSize(), chunksToCompare, base);
+                            chunkOverlayFile.path(),
+                            disk,
+                            dataMap.imageSize(),
+                            chunksToCompare,
+                            earlierImage.qemuName());
             // Guests write 4 KiB blocks. With larger qcow2 clusters, unchanged neighboring blocks
             // would be saved too.
             var options =
@@ -121,14 +137,24 @@ final class BackupImages {
                     qemuImg("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
                             .withArgs(
                                     "-b",
-                                    source,
+                                    base.toString(),
                                     target.toString(),
                                     Long.toString(dataMap.imageSize()));
             run(create.toTool(), _ -> {});
             long emptyImageBytes = Files.size(target);
+            var targetOnDisk =
+                    "json:"
+                            + StoredJson.MAPPER.writeValueAsString(
+                                    Map.of(
+                                            "driver",
+                                            "qcow2",
+                                            "file",
+                                            Map.of("driver", "file", "filename", target.toString()),
+                                            "backing",
+                                            source));
             run(
                     qemuImg("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2")
-                            .withArgs("-b", base.toString(), target.toString())
+                            .withArgs("-b", earlierImage.qemuName(), targetOnDisk)
                             .toTool(),
                     status -> {
                         // qemu-img rebase reports progress as a fraction of the whole disk. Convert
@@ -140,9 +166,13 @@ final class BackupImages {
                                                 / bytesToCompare);
                         onBytesSaved.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
+            // The rebase has stored the temporary name of the earlier image.
+            run(
+                    qemuImg("rebase", "-u", "-f", "qcow2", "-F", "qcow2")
+                            .withArgs("-b", base.toString(), target.toString())
+                            .toTool(),
+                    _ -> {});
             return Files.size(target) > emptyImageBytes;
-        } finally {
-            Files.deleteIfExists(chunkOverlayFile);
         }
     }
 

@@ -1,7 +1,6 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.qemu.disk.Qcow2Tables;
-import dev.belay.qemu.host.StoredJson;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
@@ -27,28 +26,22 @@ final class ChunkOverlayImage {
     private ChunkOverlayImage() {}
 
     /**
-     * Writes the image, and returns the {@code json:} file name to pass to qemu-img.
+     * Writes the image, and returns the options with which qemu-img opens it.
      *
-     * @param earlierBackup the path of the earlier backup's image, relative to the new file's
-     *     directory
+     * @param earlierBackup qemu-img's name for the earlier backup's image
      */
-    static String write(
-            Path file, RawDisk disk, long diskBytes, BitSet selectedChunks, Path earlierBackup)
+    static Map<String, Object> write(
+            Path file, RawDisk disk, long diskBytes, BitSet selectedChunks, String earlierBackup)
             throws IOException {
-
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(0);
-            Qcow2Tables.writeHeader(
-                    out, diskBytes, EXTERNAL_DATA_FILE_FLAG, earlierBackup.toString());
+            Qcow2Tables.writeHeader(out, diskBytes, EXTERNAL_DATA_FILE_FLAG, earlierBackup);
             Qcow2Tables.writeLinearMapping(out, diskBytes, selectedChunks, 0);
             out.setLength(Qcow2Tables.endOffset(diskBytes));
         }
-        return "json:"
-                + StoredJson.MAPPER.writeValueAsString(
-                        Map.of(
-                                "driver", "qcow2",
-                                "file", Map.of("driver", "file", "filename", file.toString()),
-                                "data-file", disk.blockdevOptions(),
-                                "backing", Map.of("driver", "qcow2")));
+        return Map.of(
+                "driver", "qcow2",
+                "file", Map.of("driver", "file", "filename", file.toString()),
+                "data-file", disk.blockdevOptions());
     }
 }

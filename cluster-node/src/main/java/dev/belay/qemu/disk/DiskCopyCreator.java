@@ -7,6 +7,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
+import dev.belay.qemu.image.SourceImage;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -118,8 +119,8 @@ final class DiskCopyCreator {
         if (image.isEmpty()) {
             return false;
         }
-        try {
-            image.get()
+        try (var source = SourceImage.openBackup(image.get().file())) {
+            new ClonedImage(source.file(), image.get().diskBytes())
                     .cloneTo(
                             target,
                             progress -> {

@@ -10,6 +10,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.image.ImageTruncationCheck;
 import dev.belay.qemu.image.QemuImgCommand;
+import dev.belay.qemu.image.SourceImage;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -43,7 +44,7 @@ public final class QemuImg {
     public long sizeBytes(DiskSpec disk) {
         long imageBytes =
                 disk.path()
-                        .map(path -> query(disk, path, "info").path("virtual-size").asLong())
+                        .map(path -> querySource(disk, path, "info").path("virtual-size").asLong())
                         .orElse(0L);
         return Math.max(imageBytes, disk.sizeMiB() * MIB);
     }
@@ -54,11 +55,13 @@ public final class QemuImg {
         return query(rawDisk, file.toString(), "info").path("actual-size").asLong();
     }
 
-    /** Returns the space that an uncompressed copy of a qcow2 image needs. */
+    /** Returns the space that an uncompressed copy of a backup's image needs. */
     public long dataBytes(String disk, Path image) {
-        return dataBytes(
-                new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
-                image.toString());
+        try (var source = SourceImage.openBackup(image)) {
+            return dataBytes(
+                    new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
+                    source.qemuName());
+        }
     }
 
     /**
@@ -66,7 +69,13 @@ public final class QemuImg {
      * qemu-img measure} excludes holes only for that format.
      */
     public long dataBytes(DiskSpec disk, String image) {
-        return query(disk, image, "measure", "-O", "qcow2").path("required").asLong();
+        return querySource(disk, image, "measure", "-O", "qcow2").path("required").asLong();
+    }
+
+    private JsonNode querySource(DiskSpec disk, String image, String... command) {
+        try (var source = SourceImage.open(disk, image)) {
+            return query(Tool.STALL_TIMEOUT, disk, image, source.qemuName(), command);
+        }
     }
 
     void requireNotTruncated(DiskSpec disk) {
@@ -75,17 +84,22 @@ public final class QemuImg {
 
     /** Describes an image and each of its backing files, topmost first. */
     JsonNode backingChain(DiskSpec disk, String image) {
-        return query(settings.timeout(), disk, image, "info", "--backing-chain");
+        return query(settings.timeout(), disk, image, image, "info", "--backing-chain");
     }
 
     private JsonNode query(DiskSpec disk, String image, String... command) {
-        return query(Tool.STALL_TIMEOUT, disk, image, command);
+        return query(Tool.STALL_TIMEOUT, disk, image, image, command);
     }
 
-    private JsonNode query(Duration stallTimeout, DiskSpec disk, String image, String... command) {
+    private JsonNode query(
+            Duration stallTimeout,
+            DiskSpec disk,
+            String image,
+            String qemuName,
+            String... command) {
         var tool =
                 QemuImgCommand.of(settings, command)
-                        .withArgs("-U", "--output=json", "-f", disk.format(), image)
+                        .withArgs("-U", "--output=json", "-f", disk.format(), qemuName)
                         .toTool();
         var output =
                 run("be read from " + image, disk.name(), tool.withStallTimeout(stallTimeout), 0);
@@ -116,14 +130,14 @@ public final class QemuImg {
                                     freeBytes / MIB),
                     true);
         }
-        try {
+        try (var source = SourceImage.open(disk, image)) {
             var convertCommand =
                     QemuImgCommand.convert(settings)
                             .withArgs("-W")
                             .withoutSmallHoles(neededBytes, sizeBytes(disk), freeBytes)
                             .withArgs("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
-                            .withArgs(image, target.toString());
+                            .withArgs(source.qemuName(), target.toString());
             run("be copied from " + image, disk.name(), convertCommand.toTool(), neededBytes);
         } catch (HypervisorException e) {
             Files.deleteIfExists(target);

@@ -7,6 +7,7 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
+import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -92,9 +93,17 @@ public final class ImageCheck {
      * that the file is readable.
      */
     public List<String> problems(DiskSpec disk, String path) {
+        try (var source = SourceImage.open(disk, path)) {
+            return problems(disk, path, queryInfoIgnoringLock(source.qemuName(), disk.format()));
+        } catch (HypervisorException e) {
+            return List.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private List<String> problems(DiskSpec disk, String path, ImageInfo info) {
         var problems = new ArrayList<String>();
         var description = describe(disk, path);
-        var info = queryInfoIgnoringLock(path, disk.format());
+
         if (!info.result().isSuccess()) {
             problems.add(
                     "%s is not a valid %s image: %s"
@@ -126,6 +135,25 @@ public final class ImageCheck {
      * disk from the image, a write lock on any of them is also a problem.
      */
     public Optional<String> problemForNewDisk(DiskSpec disk, String path) {
+        try (var source = SourceImage.open(disk, path)) {
+            if (source.backupLayers().isEmpty()) {
+                return problemInBackingChain(disk, path);
+            }
+            return source.backupLayers().stream()
+                    .flatMap(layer ->
+                            truncationCheck
+                                    .findProblem(layer.file(), layer.qemuName(), "qcow2")
+                                    .stream())
+                    .findFirst()
+                    .map(reason ->
+                            "%s, or a backup that it depends on, %s"
+                                    .formatted(describe(disk, path), reason));
+        } catch (HypervisorException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private Optional<String> problemInBackingChain(DiskSpec disk, String path) {
         var file = path;
         var format = disk.format();
         for (int depth = 0; depth < MAX_BACKING_FILES && file.startsWith("/"); depth++) {

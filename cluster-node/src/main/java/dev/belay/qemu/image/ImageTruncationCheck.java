@@ -58,10 +58,15 @@ public final class ImageTruncationCheck {
      * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {
+        return findProblem(image, image.toString(), format);
+    }
+
+    Optional<String> findProblem(Path image, String qemuName, String format) {
         // A timeout counts as a pass. The check is repeated without this timeout before an image is
         // imported or copied to a disk.
         return findProblem(
                 image,
+                qemuName,
                 format,
                 command -> {
                     var result = command.run(QUICK_CHECK_TIMEOUT);
@@ -70,7 +75,7 @@ public final class ImageTruncationCheck {
     }
 
     private Optional<String> findProblem(
-            Path image, String format, Predicate<QemuImgCommand> passesFullCheck) {
+            Path image, String qemuName, String format, Predicate<QemuImgCommand> passesFullCheck) {
         try {
             if (!Files.isRegularFile(image) || !CHECKED_FORMATS.contains(format)) {
                 return Optional.empty();
@@ -79,7 +84,7 @@ public final class ImageTruncationCheck {
             long minLength = minLength(image, format);
             return minLength <= length
                             || (format.equals("qcow2")
-                                    && passesFullCheck.test(fullCheckCommand(image)))
+                                    && passesFullCheck.test(fullCheckCommand(qemuName)))
                     ? Optional.empty()
                     : Optional.of(
                             "is truncated: its size is %s but should be at least %s. Download or copy it again, or wait if the transfer is still in progress."
@@ -92,7 +97,11 @@ public final class ImageTruncationCheck {
     }
 
     Optional<String> findProblemWithoutTimeout(Path image, String format) {
-        return findProblem(image, format, command -> hasPassed(command.toTool().run()));
+        return findProblemWithoutTimeout(image, image.toString(), format);
+    }
+
+    private Optional<String> findProblemWithoutTimeout(Path image, String qemuName, String format) {
+        return findProblem(image, qemuName, format, command -> hasPassed(command.toTool().run()));
     }
 
     /**
@@ -101,7 +110,12 @@ public final class ImageTruncationCheck {
      */
     public void requireNotTruncated(DiskSpec disk) {
         disk.path()
-                .flatMap(image -> findProblemWithoutTimeout(Path.of(image), disk.format()))
+                .flatMap(image -> {
+                    try (var source = SourceImage.open(disk, image)) {
+                        return findProblemWithoutTimeout(
+                                source.file(), source.qemuName(), disk.format());
+                    }
+                })
                 .ifPresent(reason -> {
                     throw new HypervisorException(
                             "The image for disk '%s' (%s) %s"
@@ -118,8 +132,8 @@ public final class ImageTruncationCheck {
      * qcow2 refcounts alone can cause a false alarm: a crash may have leaked clusters, or the image
      * may be in use and still growing.
      */
-    private QemuImgCommand fullCheckCommand(Path image) {
-        return QemuImgCommand.of(settings, "check", "-q", "-f", "qcow2", image.toString());
+    private QemuImgCommand fullCheckCommand(String qemuName) {
+        return QemuImgCommand.of(settings, "check", "-q", "-f", "qcow2", qemuName);
     }
 
     private static boolean hasPassed(Tool.Result result) {

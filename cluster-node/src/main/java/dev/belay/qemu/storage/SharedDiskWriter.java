@@ -12,6 +12,7 @@ import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.image.QemuImgCommand;
+import dev.belay.qemu.image.SourceImage;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.SharedDiskCopy;
 import java.io.IOException;
@@ -210,14 +211,16 @@ public final class SharedDiskWriter {
     }
 
     private void convert(QemuImgCommand command, String target, long dataBytes) throws IOException {
-        var result =
-                command.withArgs("-W", "-f", source.format(), "-O", "raw")
-                        .withArgs(copy.image().orElseThrow(), target)
-                        .toTool()
-                        .run(progress ->
-                                job.reportBytes(progress.processedBytes(dataBytes), dataBytes));
-        if (!result.isSuccess()) {
-            throw new HypervisorException(result.errorMessage(), false);
+        try (var image = SourceImage.open(source, copy.image().orElseThrow())) {
+            var result =
+                    command.withArgs("-W", "-f", source.format(), "-O", "raw")
+                            .withArgs(image.qemuName(), target)
+                            .toTool()
+                            .run(progress ->
+                                    job.reportBytes(progress.processedBytes(dataBytes), dataBytes));
+            if (!result.isSuccess()) {
+                throw new HypervisorException(result.errorMessage(), false);
+            }
         }
     }
 }

@@ -28,6 +28,7 @@ class BackupCatalogTest {
                                 Optional.of("pre"),
                                 1,
                                 Optional.empty(),
+                                Optional.empty(),
                                 Optional.empty())));
     }
 
@@ -41,9 +42,10 @@ class BackupCatalogTest {
                         Optional.empty(),
                         List.of(),
                         Map.of(),
+                        List.of(),
                         List.of());
         var backups =
-                new BackupCatalog(cluster, cluster)
+                new BackupCatalog(cluster, cluster, cluster)
                         .merge(
                                 owner,
                                 Map.of(

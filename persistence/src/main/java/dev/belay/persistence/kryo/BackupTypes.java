@@ -3,14 +3,17 @@ package dev.belay.persistence.kryo;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.VmInput;
+import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
+import dev.belay.model.VerificationRequest;
+import dev.belay.server.ServerQueryHandler;
 
 /**
  * Registers the Kryo types for VM snapshots, reverts and backup locks. The class IDs 800 to 849 are
- * shared with {@link DecisionTypes}.
+ * shared with {@link DecisionTypes}. The IDs 1110 to 1129 are for damage and verification.
  *
  * <p>A persisted type is stored in the journal under its registered name. A nested type occurs only
  * inside other objects. The argument of {@code since} is the cluster version that introduced the
@@ -39,5 +42,15 @@ final class BackupTypes {
         registry.nested(811, BackupLocks.LockBackup.class, since(4));
         registry.nested(812, BackupLocks.UnlockBackup.class, since(4));
         registry.nested(813, VmInput.UndoRevert.class, since(4));
+        registry.nested(1110, BackupDamage.class, since(5));
+        registry.persisted(
+                1111,
+                "cluster.BackupDamageChanged/1",
+                BackupPlanEvent.BackupDamageChanged.class,
+                since(5));
+        registry.nested(1112, BackupPlanInput.RecordDamage.class, since(5));
+        registry.nested(1113, VerificationRequest.class, since(5));
+        registry.message(
+                1114, "node.VerifyDueBackups", ServerQueryHandler.VerifyDueBackups.class, since(5));
     }
 }

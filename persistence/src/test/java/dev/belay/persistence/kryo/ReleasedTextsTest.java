@@ -9,6 +9,10 @@ import dev.belay.decision.QemuInfo;
 import dev.belay.decision.RefusalReason;
 import dev.belay.decision.StartReport;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.backup.ScheduledJob;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.vm.state.PlacementRefusal;
@@ -198,6 +202,42 @@ class ReleasedTextsTest {
                 .isEqualTo(
                         "0180d9dbd906000101020102010105616c706861010103776562010869742068616e677301ce080103033a3a31010448414e470102a001280103544350");
         assertThat(roundTrip(event)).isEqualTo(event);
+    }
+
+    @Test
+    void readsStoredBackupJobEventsWithLayoutOfVersion5() throws Exception {
+        var job =
+                new ScheduledJob(
+                        "a",
+                        "b",
+                        Optional.empty(),
+                        24,
+                        0,
+                        1,
+                        new CalendarRetention(1, 2, 3, "UTC"),
+                        Optional.of(7));
+        var scheduled = new BackupJobs.BackupJobScheduled(NOW, job);
+        var verified =
+                new BackupJobs.BackupJobAttempted(
+                        NOW,
+                        new BackupJobs.JobAttempt(
+                                "a",
+                                1,
+                                new JobResults.Step(
+                                        new VmName("web"), JobResults.Kind.VERIFICATION),
+                                new BackupPlan.BackupAttempt(NOW, NOW, Optional.of("/b"), "")));
+
+        assertThat(CODEC.manifest(scheduled)).isEqualTo("cluster.BackupJobScheduled/1@5");
+        assertThat(CODEC.manifest(verified)).isEqualTo("cluster.BackupJobAttempted/1@5");
+        assertThat(
+                        List.of(
+                                HexFormat.of().formatHex(CODEC.toBytes(scheduled)),
+                                HexFormat.of().formatHex(CODEC.toBytes(verified))))
+                .containsExactly(
+                        "0180d9dbd9060001300200010161010206040103555443010001016201020e",
+                        "0180d9dbd9060001010180d9dbd906000180d9dbd906000103022f62010000010161000201010377656201");
+        assertThat(roundTrip(scheduled)).isEqualTo(scheduled);
+        assertThat(roundTrip(verified)).isEqualTo(verified);
     }
 
     @Test

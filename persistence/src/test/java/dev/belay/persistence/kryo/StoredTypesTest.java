@@ -36,6 +36,7 @@ import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlan;
@@ -569,6 +570,15 @@ class StoredTypesTest {
         samples.put(
                 "cluster.BackupRemoved/1",
                 new BackupPlanEvent.BackupRemoved(TIMESTAMP, vm, "id", "pre", "/backup/web-1"));
+        samples.put(
+                "cluster.BackupDamageChanged/1",
+                new BackupPlanEvent.BackupDamageChanged(
+                        TIMESTAMP,
+                        vm,
+                        "id",
+                        List.of(
+                                new BackupDamage(
+                                        ALPHA, 2, "/backup/web-1", "root.qcow2 is missing"))));
         samples.putAll(clusterFeatureSamples());
         samples.put("cluster.BackupLocked/1", lock);
         samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(TIMESTAMP, "1"));
@@ -1102,6 +1112,7 @@ class StoredTypesTest {
                 "cluster.BackupJobAttempted/1",
                 new BackupJobs.BackupJobAttempted(
                         TIMESTAMP,
-                        new BackupJobs.JobAttempt("all", 2, new VmName("web"), true, attempt)));
+                        new BackupJobs.JobAttempt(
+                                "all", 2, new VmName("web"), true, attempt, false)));
     }
 }

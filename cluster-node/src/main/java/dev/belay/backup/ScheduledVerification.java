@@ -1,0 +1,152 @@
+package dev.belay.backup;
+
+import dev.belay.job.ByteCounter;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLine;
+import dev.belay.model.ByteProgress;
+import dev.belay.model.VerificationRequest;
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributeView;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+
+/**
+ * Verifies the backups of a series that are due (safety rule 49). A manifest's modification time is
+ * when its files last matched their checksums. An interrupted verification therefore repeats at
+ * most one backup, and servers that share the storage do not repeat each other's work. All methods
+ * block.
+ */
+record ScheduledVerification(VerificationRequest request, List<BackupDirectory> backups) {
+    /** About half of a gigabit link, which leaves the rest to backups and guests. */
+    static final long BYTES_PER_SECOND = 64L << 20;
+
+    /** A later time comes from a wrong clock, and must not postpone the verification. */
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
+
+    /** Throws if this server has no backup of the series. */
+    static ScheduledVerification of(VerificationRequest request) throws IOException {
+        var backups =
+                BackupDirectory.listIn(Path.of(request.target())).stream()
+                        .filter(backup ->
+                                backup.name().startsWith(request.vm() + "-")
+                                        && !backup.isUnfinished())
+                        .filter(backup ->
+                                backup.origin()
+                                                .filter(origin ->
+                                                        origin.clusterId()
+                                                                        .equals(request.clusterId())
+                                                                && origin.series()
+                                                                        .equals(request.series()))
+                                                .isPresent()
+                                        && backup.vmName().equals(request.vm().value()))
+                        .toList();
+        if (backups.isEmpty()) {
+            throw new IOException(
+                    "%s has no backup of %s".formatted(request.target(), request.vm()));
+        }
+        return new ScheduledVerification(request, backups);
+    }
+
+    /** Reads on another thread, so that a hung mount ends the job. */
+    void run(ProgressJob job) throws IOException {
+        try (var verification =
+                new BackgroundVerification(progress -> verify(Instant.now(), progress))) {
+            var failure =
+                    verification.await(progress ->
+                            job.reportBytes(progress.doneBytes(), progress.totalBytes()));
+            job.send(
+                    failure.map(ProgressLine::failed)
+                            .orElse(ProgressLine.succeeded(Map.of("folder", request.target()))));
+        }
+    }
+
+    /** Returns a problem that no list of backups will show. Marked damage has its own alert. */
+    Optional<String> verify(Instant now, Consumer<ByteProgress> progress) {
+        var dueBackups = backups.stream().filter(backup -> isDue(backup, now)).toList();
+        long totalBytes =
+                dueBackups.stream()
+                        .flatMap(backup -> backup.checksums().values().stream())
+                        .mapToLong(Checksum::bytes)
+                        .sum();
+        var onBytesRead = new ByteCounter(totalBytes, progress).andThen(new Throttle());
+        var problems = new ArrayList<String>();
+        for (var backup : dueBackups) {
+            var problem = verify(backup, now, onBytesRead);
+            // Retention may have removed the backup meanwhile.
+            if (problem.isPresent()
+                    && Files.exists(backup.path())
+                    && new KnownDamage().find(backup).isEmpty()) {
+                problems.add("%s: %s".formatted(backup.name(), problem.get()));
+            }
+        }
+        return problems.stream().findFirst();
+    }
+
+    private static Optional<String> verify(
+            BackupDirectory backup, Instant now, LongConsumer onBytesRead) {
+        for (var file : backup.checksums().entrySet()) {
+            var problem =
+                    BackupVerification.findMismatch(file.getKey(), file.getValue(), onBytesRead);
+            if (problem.isPresent()) {
+                return problem;
+            }
+        }
+        try {
+            Files.getFileAttributeView(
+                            manifestOf(backup),
+                            BasicFileAttributeView.class,
+                            LinkOption.NOFOLLOW_LINKS)
+                    .setTimes(FileTime.from(now), null, null);
+            return Optional.empty();
+        } catch (IOException e) {
+            return Optional.of("the verification cannot be recorded in " + e.getMessage());
+        }
+    }
+
+    /** A backup with known damage is not read again, because that would repeat every day. */
+    private boolean isDue(BackupDirectory backup, Instant now) {
+        var verifiedAt = Instant.ofEpochMilli(manifestOf(backup).toFile().lastModified());
+        return (!verifiedAt.plus(Duration.ofDays(request.intervalDays())).isAfter(now)
+                        || verifiedAt.isAfter(now.plus(MAX_CLOCK_SKEW)))
+                && backup.checksums().entrySet().stream()
+                        .noneMatch(file ->
+                                DamageMarker.isSet(file.getKey())
+                                        || file.getKey().toFile().length()
+                                                != file.getValue().bytes());
+    }
+
+    private static Path manifestOf(BackupDirectory backup) {
+        return backup.path().resolve(BackupDirectory.MANIFEST_FILE);
+    }
+
+    /** Makes each block take its share of a second, so that no burst follows a slow period. */
+    private static final class Throttle implements LongConsumer {
+        private TimeMark blockStartedAt = TimeMark.now();
+
+        @Override
+        public void accept(long bytes) {
+            try {
+                Thread.sleep(
+                        Duration.ofSeconds(bytes)
+                                .dividedBy(BYTES_PER_SECOND)
+                                .minus(blockStartedAt.elapsed()));
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+                throw new CancellationException();
+            }
+            blockStartedAt = TimeMark.now();
+        }
+    }
+}

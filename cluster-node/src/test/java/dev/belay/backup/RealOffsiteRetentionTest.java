@@ -1,0 +1,78 @@
+package dev.belay.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.job.ProgressJob;
+import dev.belay.model.CalendarRetention;
+import dev.belay.model.OffsiteCopy;
+import dev.belay.model.OffsiteRepository;
+import dev.belay.os.DurableFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Uploads to a local repository with the real restic. */
+@Tag("backup")
+@Timeout(120)
+class RealOffsiteRetentionTest {
+    private final Path target;
+    private final OffsiteRepository repository;
+    private final OffsiteUploader uploader = new OffsiteUploader();
+
+    RealOffsiteRetentionTest(@TempDir Path directory) throws IOException {
+        target = Files.createDirectory(directory.resolve("backups"));
+        var credentials = directory.resolve("offsite.env");
+        DurableFile.writeSecret(
+                credentials,
+                ("RESTIC_PASSWORD=test\nRESTIC_CACHE_DIR=" + directory.resolve("cache"))
+                        .getBytes(StandardCharsets.UTF_8));
+        repository =
+                new OffsiteRepository(
+                        directory.resolve("restic").toString(), credentials.toString());
+    }
+
+    private Path save(String name, Optional<String> doubt) throws IOException {
+        new TestBackups(target)
+                .saveAndPrune(
+                        name, TestBackups.context("a", "1", "job:all").withSourceDoubt(doubt), 0);
+        return target.resolve(name);
+    }
+
+    private void upload(Path backup) throws IOException {
+        try (var job = new ProgressJob(() -> {})) {
+            uploader.upload(
+                    new OffsiteCopy(
+                            backup.toString(),
+                            repository,
+                            1,
+                            new CalendarRetention(0, 0, 0, "UTC")),
+                    job);
+        }
+    }
+
+    @Test
+    void neitherDamagedNorDoubtfulBackupReplacesTrustedCopy() throws IOException {
+        var restic = new Restic(repository, () -> {});
+        restic.create();
+        upload(save("web-1", Optional.empty()));
+        var damaged = save("web-2", Optional.empty());
+        TestBackups.corrupt(damaged.resolve("root.qcow2"));
+
+        assertThatThrownBy(() -> upload(damaged)).hasMessageContaining("web-2 is damaged");
+        upload(save("web-3", Optional.of("the copies differ")));
+
+        var snapshots = restic.snapshots();
+        assertThat(snapshots)
+                .map(Restic.Snapshot::chain)
+                .containsExactly(List.of("web-1"), List.of("web-3"));
+        assertThat(snapshots).map(Restic.Snapshot::isDoubtful).containsExactly(false, true);
+    }
+}
