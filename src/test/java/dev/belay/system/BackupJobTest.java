@@ -15,7 +15,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -131,9 +134,41 @@ class BackupJobTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> assertThat(cluster.overview()).doesNotContain("off site"));
 
+        checkScheduledVerification(cluster);
+
         cluster.deleteVm("web");
         assertThat(cluster.belay("backup catalog nas")).contains("web (deleted)", "incremental");
         return checksum;
+    }
+
+    /** Backdates the full backup, so that its monthly verification is due. */
+    private void checkScheduledVerification(ClusterDriver cluster) throws IOException {
+        var fullBackup = BackupDirectory.listIn(target).getFirst().path();
+        var longAgo = FileTime.from(Instant.now().minus(Duration.ofDays(40)));
+        for (var name : List.of("data.qcow2", "vm.json", "backup.json")) {
+            Files.setLastModifiedTime(fullBackup.resolve(name), longAgo);
+        }
+        var requestedAt = Instant.now();
+
+        cluster.belay("backup job run hourly");
+
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() -> {
+                    var result =
+                            cluster.lab().get("/api/v1/backup-jobs").orElseThrow().at("/0/vms/0");
+                    for (var step : List.of("saved", "verified")) {
+                        assertThat(
+                                        Instant.parse(
+                                                result.path(step)
+                                                        .path("began")
+                                                        .asText(Instant.EPOCH.toString())))
+                                .as("%s", result)
+                                .isAfter(requestedAt);
+                    }
+                    assertThat(Files.getLastModifiedTime(fullBackup.resolve("backup.json")))
+                            .isGreaterThan(longAgo);
+                });
+        awaitCopied(cluster);
     }
 
     /** The next backup must still include the changes that this one failed to save. */

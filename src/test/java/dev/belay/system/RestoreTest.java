@@ -6,12 +6,15 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.Checksum;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -65,6 +68,7 @@ class RestoreTest {
 
             assertOversizedBackupIsRejected(backup);
             assertUnreadableLegacyBackupIsRejected(backup);
+            assertEditedBackupReadsNoOtherFile(backup);
             runVmCommand("restore --replace --wait " + backup);
             awaitProtected();
             var nextBackup = backUp(backupDir, " --keep 1");
@@ -91,6 +95,101 @@ class RestoreTest {
         runVmCommand("stop web --wait");
         runVmCommand("change web --memory 160M");
         assertThat(backUp(backupDir, " --accept-mount")).isDirectory();
+        runVmCommand("start web --wait");
+        awaitProtected();
+        cluster.awaitReachable(guest);
+        assertDamageCostsNoIntactBackup(backupDir, guest);
+    }
+
+    /** Nobody verifies the second backup before the third would build on it. */
+    private void assertDamageCostsNoIntactBackup(Path backupDir, GuestClient guest)
+            throws IOException {
+        var options = " --series damage --keep 2 --accept-mount";
+        var intact = backUp(backupDir, options);
+        var damaged = backUp(backupDir, options + " --full");
+        var image = damaged.resolve("data.qcow2");
+        var modifiedAt = Files.getLastModifiedTime(image);
+        var bytes = Files.readAllBytes(image);
+        // Nothing reads the padding of the first cluster, so only the checksum can tell.
+        Arrays.fill(bytes, 8192, 8196, (byte) 1);
+        Files.setLastModifiedTime(Files.write(image, bytes), modifiedAt);
+        assertThat(guest.appendLineToDisk("changed")).isPresent();
+
+        var next = backUp(backupDir, options);
+
+        assertThat(new BackupDirectory(next).parentBackup()).isEmpty();
+        runVmCommand("backup verify " + intact);
+        assertThat(runVmCommand("backups web"))
+                .containsPattern(damaged.getFileName() + " .*failed its last verification");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.overview())
+                                .contains("A backup of web is damaged", damaged.toString()));
+
+        runVmCommand("backups web --remove-damaged");
+        assertThat(damaged).doesNotExist();
+        assertThat(List.of(intact, next)).allSatisfy(backup -> assertThat(backup).isDirectory());
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(cluster.overview()).doesNotContain("of web is damaged"));
+    }
+
+    /** Replaces the image with one whose backing file only root can read, and then undoes that. */
+    private void assertEditedBackupReadsNoOtherFile(Path backup) throws IOException {
+        runVmCommand("restore %s --as early --no-start".formatted(backup));
+        var secret =
+                Files.writeString(
+                        Files.createTempFile(backup.resolveSibling(""), "secret", ""), "secret");
+        var image = backup.resolve("data.qcow2");
+        var manifest = backup.resolve("backup.json");
+        var originalImage = Files.readAllBytes(image);
+        var originalManifest = Files.readString(manifest);
+        Script.run(
+                System.getenv("BELAY_QEMU_IMG"),
+                "create",
+                "-f",
+                "qcow2",
+                "-F",
+                "raw",
+                "-b",
+                secret.toString(),
+                image.toString(),
+                "1M");
+        var checksum = Checksum.of(image, _ -> {});
+        var editedManifest = (ObjectNode) new ObjectMapper().readTree(originalManifest);
+        editedManifest
+                .withObjectProperty("files")
+                .putObject("data.qcow2")
+                .put("bytes", checksum.bytes())
+                .put("sha256", checksum.sha256());
+        Files.writeString(manifest, editedManifest.toString());
+        long epoch = cluster.epoch("web");
+
+        for (var command :
+                List.of(
+                        "restore %s --as stolen",
+                        "restore %s --replace",
+                        "revert web %s --yes",
+                        "clone web stolen --from %s")) {
+            assertThatThrownBy(() -> runVmCommand(command.formatted(backup)))
+                    .hasMessageContaining(secret + "', which is not in its chain")
+                    .hasMessageNotContaining("Powering off");
+        }
+        assertThat(cluster.epoch("web")).isEqualTo(epoch);
+        assertThat(LAB.lab().get("/api/v1/vms/stolen")).isEmpty();
+
+        // This VM was restored before the edit, and copies its disk only now.
+        var start = RawApi.call(LAB.lab(), "POST", "/api/v1/vms/early/start", "");
+        assertThat(start.status()).as(start.errorText()).isLessThan(300);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.vm("early").path("explanation").asText())
+                                .contains("not in its chain"));
+        cluster.deleteVm("early");
+
+        Files.delete(secret);
+        Files.write(image, originalImage);
+        Files.writeString(manifest, originalManifest);
     }
 
     /** Calls the API directly, because the CLI would detect the damage before the servers do. */

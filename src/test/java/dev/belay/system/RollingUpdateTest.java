@@ -92,6 +92,7 @@ class RollingUpdateTest {
                 .until(() -> cluster.vm("late").path("protection").asText().equals("PROTECTED"));
 
         backUpThroughBothBuilds(backupDirectory);
+        assertNewJobSettingIsRefused(firstServer, secondServer, backupDirectory);
 
         // Fail over from the new build to the old build, and back.
         failOver("web", guest);
@@ -105,6 +106,8 @@ class RollingUpdateTest {
                     .ignoreExceptions()
                     .until(() -> versions(node).path("version").asInt() == ClusterVersion.NEWEST);
         }
+        assertThat(setBackupJob(secondServer, 7).body().at("/0/verifyEveryDays").asInt())
+                .isEqualTo(7);
         var sourceServer = cluster.serverOf("web");
         // Retry, because a restarted server cannot take part in a migration until it has reported
         // its QEMU version.
@@ -150,6 +153,39 @@ class RollingUpdateTest {
 
         assertThat(unrelatedBackup).isNotEmptyDirectory();
         assertThat(backupDirectory.toFile().list()).hasSize(2);
+    }
+
+    /** The old build could not read a job with another verification interval than the default. */
+    private static void assertNewJobSettingIsRefused(
+            String newNode, String oldNode, Path backupDirectory) {
+        var target =
+                RawApi.call(
+                        LAB.lab().apiUri(newNode),
+                        "PUT",
+                        "/api/v1/backup-targets/nas",
+                        "{\"directory\": \"%s\"}".formatted(backupDirectory));
+        assertThat(target.status()).as(target.errorText()).isEqualTo(200);
+
+        var refusal = setBackupJob(newNode, 7);
+
+        assertThat(refusal.status()).isEqualTo(409);
+        assertThat(refusal.errorText()).contains("requires Belay", oldNode + " has");
+        assertThat(callApi(newNode, "GET", "/api/v1/backup-jobs").body()).isEmpty();
+        assertThat(setBackupJob(newNode, 30).status()).isEqualTo(200);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(callApi(oldNode, "GET", "/api/v1/backup-jobs").body())
+                                .hasSize(1));
+    }
+
+    /** The job selects no VM, so that no backup delays a migration. */
+    private static RawApi.Response setBackupJob(String node, int verifyEveryDays) {
+        return RawApi.call(
+                LAB.lab().apiUri(node),
+                "PUT",
+                "/api/v1/backup-jobs/none",
+                "{\"target\": \"nas\", \"tag\": \"unused\", \"verifyEveryDays\": %d}"
+                        .formatted(verifyEveryDays));
     }
 
     private static void updateNode(String node) throws IOException {
