@@ -231,9 +231,10 @@ class DamagedCopyTest {
         vm.stop();
         vm.on("alpha").edit(block.offset(), DiskCopiesDriver.BLOCK_BYTES);
 
+        assertThat(cluster.belay("vm disks " + vm.name())).containsPattern("alpha .* but suspect");
         var output = cluster.belay("vm backup " + vm.name() + " --to " + backups + " --json");
 
-        assertThat(output).contains("\"server\":\"bravo\"", "changed by another program");
+        assertThat(output).contains("\"server\":\"bravo\"").doesNotContain("doubtful");
         vm.awaitIncident(began, "alpha", "changed by another program");
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.system;
 
-import java.util.regex.Pattern;
 import static dev.belay.system.DiskCopiesDriver.BLOCK_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -8,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Instant;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -71,46 +71,57 @@ class DecayingDiskTest {
 
     @Test
     void resyncRewritesUnreadableSectorOfItsSource() throws IOException {
- long offset = 30 << 20;
- vm.guest().runShell("yes | dd of=/dev/vda bs=4096 count=1 seek=%d conv=fsync".formatted(offset / BLOCK_BYTES));
- var bytes = vm.on(vm.primary()).read(offset, BLOCK_BYTES);
- vm.stop();
- vm.start();
- vm.awaitProtected();
- var server = vm.primary();
+        long offset = 30 << 20;
+        vm.guest()
+                .runShell(
+                        "yes | dd of=/dev/vda bs=4096 count=1 seek=%d conv=fsync"
+                                .formatted(offset / BLOCK_BYTES));
+        var bytes = vm.on(vm.primary()).read(offset, BLOCK_BYTES);
+        vm.stop();
+        vm.start();
+        vm.awaitProtected();
+        var server = vm.primary();
 
- resyncWithUnreadableSector(offset);
+        resyncWithUnreadableSector(offset);
 
- vm.awaitProtected();
- vm.awaitIncident(began, server, "unreadable, and were rewritten.*Check the guest's files");
- assertThat(vm.on(server).read(offset, BLOCK_BYTES)).isEqualTo(bytes).startsWith('y');
-}
+        vm.awaitProtected();
+        vm.awaitIncident(began, server, "unreadable, and were rewritten.*Check the guest's files");
+        assertThat(vm.on(server).read(offset, BLOCK_BYTES)).isEqualTo(bytes).startsWith('y');
+    }
 
-@Test
-void resyncLetsOperatorGiveUpSectorThatMayBeNewer() throws IOException {
- resyncWithUnreadableSector(block.offset());
+    @Test
+    void resyncLetsOperatorGiveUpSectorThatMayBeNewer() throws IOException {
+        resyncWithUnreadableSector(block.offset());
 
- var remedy = Pattern.compile("dd if=.* conv=notrunc");
- cluster.awaitField("old", "explanation", remedy.pattern());
- assertThat(vm.read(vm.peer(), block)).isEqualTo(block.bytes());
- Script.run(remedy.matcher(cluster.vm("old").path("explanation").asText()).results().findFirst().orElseThrow().group().split(" "));
+        var remedy = Pattern.compile("dd if=.* conv=notrunc");
+        cluster.awaitField("old", "explanation", remedy.pattern());
+        assertThat(vm.read(vm.peer(), block)).isEqualTo(block.bytes());
+        Script.run(
+                remedy.matcher(cluster.vm("old").path("explanation").asText())
+                        .results()
+                        .findFirst()
+                        .orElseThrow()
+                        .group()
+                        .split(" "));
 
- vm.awaitProtected();
-}
+        vm.awaitProtected();
+    }
 
-private void resyncWithUnreadableSector(long offset) {
- var server = vm.primary();
- var peer = vm.peer();
- cluster.lab().cutPower(peer);
- await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().until(() -> cluster.vm("old").path("secondary").isNull());
- vm.on(server).makeUnreadable(offset, BLOCK_BYTES);
- // An edit makes the resync read the whole disk.
- vm.on(peer).edit(0, 1);
- cluster.lab().start(peer);
- cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
-}
+    private void resyncWithUnreadableSector(long offset) {
+        var server = vm.primary();
+        var peer = vm.peer();
+        cluster.lab().cutPower(peer);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> cluster.vm("old").path("secondary").isNull());
+        vm.on(server).makeUnreadable(offset, BLOCK_BYTES);
+        // An edit makes the resync read the whole disk.
+        vm.on(peer).edit(0, 1);
+        cluster.lab().start(peer);
+        cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+    }
 
-@Test
+    @Test
     void operatorChoosesTheMirrorWhenCopiesDiffer() throws IOException {
         var server = vm.primary();
         vm.on(server).corrupt(block.offset(), 512);

@@ -458,8 +458,8 @@ final class ReplicaStartSequence {
         replica.setAwaitingMigration(true);
         try {
             // The mirror's daemon may have a file open that is no longer at its path.
-  replica.copy().requireFilesInPlace();
-  confined = confinement.shouldConfine();
+            replica.copy().requireFilesInPlace();
+            confined = confinement.shouldConfine();
             // The other copy's disk has failed, so it may differ anywhere when it returns.
             for (var map : ChangeTracker.mapsOf(settings, replica.spec()).values()) {
                 map.reset();

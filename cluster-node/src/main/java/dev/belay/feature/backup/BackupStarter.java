@@ -9,6 +9,7 @@ import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.DiskJob;
+import dev.belay.decision.backup.BackupCopyRanking;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlanInput;
@@ -17,6 +18,7 @@ import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.DiskJobRecorder;
+import dev.belay.feature.vm.StoppedCopyInspector;
 import dev.belay.feature.vm.VmQueries;
 import dev.belay.http.HandlerGroup;
 import dev.belay.job.ProgressChannel;
@@ -32,6 +34,7 @@ import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -85,14 +88,23 @@ record BackupStarter(
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());
         }
+        var candidates =
+                BackupCopyRanking.rank(
+                        state.vm(),
+                        diskCopies,
+                        isStopped
+                                ? new StoppedCopyInspector(reader, entities, servers)
+                                        .inspectForBackup(state.vm())
+                                : Map.of());
         var jobs =
-                diskCopies.stream()
-                        .map(disks -> {
-                            // Why the copy on disks.server() may be wrong, such as "the VM's disk
-                            // copies differ".
-                            Optional<String> sourceDoubt = Optional.empty();
-                            return jobFor(reader, parameters, disks, historyContext, sourceDoubt);
-                        })
+                candidates.stream()
+                        .map(candidate ->
+                                jobFor(
+                                        reader,
+                                        parameters,
+                                        candidate.disks(),
+                                        historyContext,
+                                        candidate.doubt()))
                         .toList();
         var startReply =
                 isStopped

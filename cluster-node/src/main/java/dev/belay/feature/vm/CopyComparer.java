@@ -86,6 +86,7 @@ record CopyComparer(
     /** Completes with the reason if the result may not have been recorded. */
     CompletionStage<Optional<String>> record(ReplicaIds.Pair pair, CopyComparison result) {
         return send(
+                        entities,
                         pair.primary().vm(),
                         new VmInput.CopiesCompared(pair.primary(), pair.peer(), result))
                 .handle((reply, _) ->
@@ -101,7 +102,8 @@ record CopyComparer(
                         });
     }
 
-    CompletionStage<Reply<VmState>> send(VmName vm, VmInput.CopyReport report) {
+    static CompletionStage<Reply<VmState>> send(
+            EntityRequests entities, VmName vm, VmInput.CopyReport report) {
         return entities.request(
                 vm, report, new AuditRecord(Instant.now(), "Belay", "", "", "ReportCopies"));
     }

@@ -19,7 +19,6 @@ import dev.belay.input.FieldReader;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
-import dev.belay.replica.DiskCopyStatus;
 import dev.belay.replica.DiskFile;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -109,23 +108,16 @@ public record DiskResource(ApiContext api) implements Resource {
         return new VmQueries(api).diskFiles();
     }
 
-    /** Nothing watches a stopped VM's copies, so the cluster log does not know their state. */
-    private Map<VmName, Map<ServerName, DiskCopyStatus>> inspectStoppedVms(
+    private Map<VmName, Map<ServerName, CopyCheck>> inspectStoppedVms(
             Set<ServerName> responsive, Map<VmName, Optional<VmState>> vmStates) {
-        var statuses = new HashMap<VmName, Map<ServerName, DiskCopyStatus>>();
+        var inspector = new StoppedCopyInspector(api.reader(), api.entities(), api.servers());
+        var checks = new HashMap<VmName, Map<ServerName, CopyCheck>>();
         vmStates.forEach((name, state) -> {
             if (state.orElse(null) instanceof VmState.Stopped(var vm)) {
-                statuses.put(
-                        name,
-                        new VmQueries(api)
-                                .inspectCopies(
-                                        vm,
-                                        vm.upToDateServers().stream()
-                                                .filter(responsive::contains)
-                                                .toList()));
+                checks.put(name, inspector.inspect(vm, responsive));
             }
         });
-        return statuses;
+        return checks;
     }
 
     private DiskFileView toView(
@@ -151,7 +143,7 @@ public record DiskResource(ApiContext api) implements Resource {
     private List<DiskFileView> toSortedViews(
             Map<ServerName, List<DiskFile>> filesByServer,
             Map<VmName, Optional<VmState>> vmStates,
-            Map<VmName, Map<ServerName, DiskCopyStatus>> statuses) {
+            Map<VmName, Map<ServerName, CopyCheck>> checks) {
         return filesByServer.entrySet().stream()
                 .flatMap(entry ->
                         entry.getValue().stream()
@@ -161,10 +153,8 @@ public record DiskResource(ApiContext api) implements Resource {
                                                 file,
                                                 vmStates.getOrDefault(file.vm(), Optional.empty()),
                                                 Optional.ofNullable(
-                                                                statuses.getOrDefault(
-                                                                                file.vm(), Map.of())
-                                                                        .get(entry.getKey()))
-                                                        .flatMap(DiskCopyStatus::check))))
+                                                        checks.getOrDefault(file.vm(), Map.of())
+                                                                .get(entry.getKey())))))
                 .sorted(
                         Comparator.comparing((DiskFileView view) -> view.vm().value())
                                 .thenComparing(DiskFileView::disk)

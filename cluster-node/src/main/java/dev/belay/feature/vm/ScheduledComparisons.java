@@ -122,7 +122,8 @@ public final class ScheduledComparisons {
         log.info("The scheduled comparison of {} will be retried: {}", state.name(), failure.get());
         if (failures == FAILURES_BEFORE_INCIDENT) {
             var _ =
-                    comparer.send(
+                    CopyComparer.send(
+                            node.entities(),
                             state.name(),
                             new VmInput.CopyIncident(
                                     BootClock.nanos(),

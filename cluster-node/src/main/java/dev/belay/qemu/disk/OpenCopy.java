@@ -172,14 +172,14 @@ public final class OpenCopy {
     }
 
     /** A worse verdict hides the suspicion. */
-public Optional<String> suspicion() {
- lock.lock();
- var suspicion = stamp.suspicion();
- lock.unlock();
- return suspicion;
-}
+    public Optional<String> suspicion() {
+        lock.lock();
+        var suspicion = stamp.suspicion();
+        lock.unlock();
+        return suspicion;
+    }
 
-/** Judges the files without writing anything. A failing disk may allow only that. */
+    /** Judges the files without writing anything. A failing disk may allow only that. */
     public CopyCheck peek() throws IOException {
         lock.lock();
         try {

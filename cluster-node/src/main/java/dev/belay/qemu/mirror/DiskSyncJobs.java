@@ -76,7 +76,7 @@ public final class DiskSyncJobs {
     private Optional<String> resyncBitmap = Optional.empty();
 
     private Optional<SyncGuard> guard = Optional.empty();
-private boolean wereDisksCompared;
+    private boolean wereDisksCompared;
     private PeerChangeMaps.Selection selection =
             PeerChangeMaps.Selection.everything(Optional.empty());
     private BlockJobLimits limits;
@@ -142,7 +142,7 @@ private boolean wereDisksCompared;
                             !diskIndexes.isEmpty(),
                             throwIfAborted);
             this.guard = Optional.of(guard);
-chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
+            chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
             startJobs(peerAddress, guard.canReadSourceFiles(), progress, throwIfAborted);
         } catch (IOException e) {
             throw new HypervisorException(
@@ -390,8 +390,8 @@ chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
                 finishResyncJobs();
                 // Verify that no mirror job failed while the resync jobs were finishing.
                 checkStatus();
-   guard.ifPresent(SyncGuard::requireSourceNotDamaged);
-   progress.reportPercent(100);
+                guard.ifPresent(SyncGuard::requireSourceNotDamaged);
+                progress.reportPercent(100);
                 var summary = summarize(status);
                 log.info("{} {}", manifest.replicaId(), summary);
                 return summary;

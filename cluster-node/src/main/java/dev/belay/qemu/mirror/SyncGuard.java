@@ -39,7 +39,7 @@ final class SyncGuard {
     private final Runnable throwIfAborted;
     private final boolean isActive;
     private final CopyCheck source;
-private final Optional<String> sourceSuspicion;
+    private final Optional<String> sourceSuspicion;
     private final IntactDisks.Offer target;
     private boolean mayHaveRewrittenOlderData;
 
@@ -62,22 +62,23 @@ private final Optional<String> sourceSuspicion;
         this.isActive = copiesDisks && replica.spec().isMirrored();
         this.source = isActive ? replica.copy().onSyncBeginning() : CopyCheck.sound(0);
         this.sourceSuspicion = isActive ? replica.copy().suspicion() : Optional.empty();
- requireSourceNotDamaged();
+        requireSourceNotDamaged();
         this.target = isActive ? IntactDisks.readOn(peerAddress) : IntactDisks.Offer.NONE;
     }
 
     /** Call this again before the target counts as in sync. It may have received zeros. */
-void requireSourceNotDamaged() {
- try {
-  if (isActive && replica.copy().checkNow().verdict() == CopyVerdict.DAMAGED) {
-   replica.copy().requireFilesInPlace();
-  }
- } catch (IOException e) {
-  throw new HypervisorException("the VM's own disk copy could not be checked: " + e.getMessage(), true);
- }
-}
+    void requireSourceNotDamaged() {
+        try {
+            if (isActive && replica.copy().checkNow().verdict() == CopyVerdict.DAMAGED) {
+                replica.copy().requireFilesInPlace();
+            }
+        } catch (IOException e) {
+            throw new HypervisorException(
+                    "the VM's own disk copy could not be checked: " + e.getMessage(), true);
+        }
+    }
 
-/** Checksums read the disks by their paths, which QEMU's open files may no longer have. */
+    /** Checksums read the disks by their paths, which QEMU's open files may no longer have. */
     boolean canReadSourceFiles() {
         return !source.verdict().isLost();
     }

@@ -176,16 +176,21 @@ public final class CopyWatcher implements CopyListener {
 
     private void repeatReports() {
         for (var repeat : repeats) {
-  repeat.checks++;
-  boolean isBadVerdict = repeat.report instanceof VmInput.CopyChecked checked && checked.check().verdict() != CopyVerdict.SOUND;
-  if (Integer.bitCount(repeat.checks) == 1 || (isBadVerdict && repeat.checks % MAX_CHECKS_BETWEEN_REPEATS == 0)) {
-   send(repeat.report);
-  }
- }
- repeats.removeIf(repeat -> repeat.checks >= MAX_CHECKS_BETWEEN_REPEATS && !(repeat.report instanceof VmInput.CopyChecked));
-}
+            repeat.checks++;
+            boolean isBadVerdict =
+                    repeat.report instanceof VmInput.CopyChecked checked
+                            && checked.check().verdict() != CopyVerdict.SOUND;
+            if (Integer.bitCount(repeat.checks) == 1
+                    || (isBadVerdict && repeat.checks % MAX_CHECKS_BETWEEN_REPEATS == 0)) {
+                send(repeat.report);
+            }
+        }
+        repeats.removeIf(repeat ->
+                repeat.checks >= MAX_CHECKS_BETWEEN_REPEATS
+                        && !(repeat.report instanceof VmInput.CopyChecked));
+    }
 
-private void sendAndRepeat(VmInput.CopyReport report) {
+    private void sendAndRepeat(VmInput.CopyReport report) {
         repeats.add(new Repeat(report));
         send(report);
     }
@@ -229,11 +234,11 @@ private void sendAndRepeat(VmInput.CopyReport report) {
     }
 
     /** Returns why the copy is suspect, even if it is also unlinked. This blocks. */
-public Optional<String> suspicion() {
- return copy.flatMap(open -> withSuspicion(open).suspicion());
-}
+    public Optional<String> suspicion() {
+        return copy.flatMap(open -> withSuspicion(open).suspicion());
+    }
 
-private OpenCopy withSuspicion(OpenCopy open) {
+    private OpenCopy withSuspicion(OpenCopy open) {
         pendingSuspicion.ifPresent(open::markSuspect);
         return open;
     }

@@ -63,7 +63,7 @@ class CopyAdmissionTest {
                         .storageDaemon(program)
                         .qemuImg(program)
                         .watchdog(program)
-                        .copyCounterDir(dir.resolve("counters"))
+                        .copyCounterDir(Optional.of(dir.resolve("counters")))
                         .build();
         copies =
                 new DiskCopyFiles(
