@@ -2,6 +2,9 @@ package dev.belay.backup;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.InvalidPathException;
+import java.nio.file.AccessDeniedException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -222,6 +225,26 @@ public record BackupDirectory(Path path) {
      * @param isKnown whether the original VM uses a file
      */
     public static Optional<String> serverFilesWarning(ObjectNode spec, Predicate<String> isKnown) {
+ return serverFiles(spec).filter(isKnown.negate())
+   .map(BackupDirectory::printable)
+   .reduce((first, second) -> first + ", " + second)
+   .map("The backup lets the VM read files that are not in the backup. Check that they are meant for it: %s"::formatted);
+}
+
+/** Returns whether one of those files exists here, and not every user may read it. */
+public static boolean namesPrivateServerFile(ObjectNode spec, Predicate<String> isKnown) {
+ return serverFiles(spec).filter(isKnown.negate()).anyMatch(file -> {
+  try {
+   return !Files.getPosixFilePermissions(Path.of(file)).contains(PosixFilePermission.OTHERS_READ);
+  } catch (AccessDeniedException _) {
+   return true;
+  } catch (IOException | InvalidPathException _) {
+   return false;
+  }
+ });
+}
+
+private static Stream<String> serverFiles(ObjectNode spec) {
         var devices =
                 Stream.concat(
                         spec.path("cdroms").valueStream(),
@@ -231,15 +254,10 @@ public record BackupDirectory(Path path) {
                         devices.flatMap(device ->
                                 Stream.of(device, device.path("path"), device.path("image"))))
                 .map(JsonNode::asText)
-                .filter(file -> (file.contains("/") || file.contains(":")) && !isKnown.test(file))
-                .map(BackupDirectory::printable)
-                .reduce((first, second) -> first + ", " + second)
-                .map(
-                        "The backup lets the VM read files that are not in the backup. Check that they are meant for it: %s"
-                                ::formatted);
-    }
+                .filter(file -> file.contains("/") || file.contains(":"));
+}
 
-    private Optional<ObjectNode> uncheckedSpecification() {
+private Optional<ObjectNode> uncheckedSpecification() {
         try {
             return readJson(SPEC_FILE) instanceof ObjectNode spec
                     ? Optional.of(spec)

@@ -1,5 +1,6 @@
 package dev.belay.cli.vm;
 
+import java.util.function.Predicate;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
@@ -123,7 +124,7 @@ final class VmRestoreCommand extends VmSubcommand {
             throws IOException, InterruptedException {
         verifyBackup(session, backup);
         var savedSpec = buildSpec(session, backup);
-        warnAboutServerFiles(session, savedSpec, backup.vmName());
+        checkServerFiles(session, savedSpec, backup.vmName());
         var spec = writeSharedDisks(session, savedSpec, backup.vmName());
         var apiPath = "/vms?start=" + !noStart;
         Response response;
@@ -155,7 +156,8 @@ final class VmRestoreCommand extends VmSubcommand {
                         : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
     }
 
-    private static void warnAboutServerFiles(Session session, ObjectNode spec, String originalName)
+    /** A guest must not get to read a private file before the operator has seen its name. */
+private void checkServerFiles(Session session, ObjectNode spec, String originalName)
             throws InterruptedException {
         var originalVm =
                 originalName.isBlank()
@@ -164,12 +166,15 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .getIfExists(ApiPaths.vm(originalName))
                                 .map(vm -> vm.body().toString())
                                 .orElse("");
-        BackupDirectory.serverFilesWarning(
-                        spec, file -> originalVm.contains(TextNode.valueOf(file).toString()))
-                .ifPresent(warning -> session.err().println("WARNING: " + warning));
-    }
+        Predicate<String> isKnown = file -> originalVm.contains(TextNode.valueOf(file).toString());
+var warning = BackupDirectory.serverFilesWarning(spec, isKnown);
+if (!noStart && BackupDirectory.namesPrivateServerFile(spec, isKnown)) {
+ throw new CliException(warning.orElseThrow() + ". At least one is not readable by every user. Nothing was changed.", "If they are right, restore with --no-start, and then start the VM.");
+}
+warning.ifPresent(text -> session.err().println("WARNING: " + text));
+}
 
-    /** Returns the specification with the disks that were put on shared storage, if any. */
+/** Returns the specification with the disks that were put on shared storage, if any. */
     private ObjectNode writeSharedDisks(Session session, ObjectNode spec, String originalName)
             throws IOException, InterruptedException {
         boolean isOriginalShared =
