@@ -7,6 +7,7 @@ import dev.belay.lab.DiskCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -146,8 +147,14 @@ class DamagedCopyTest {
 
         vm.awaitProtected();
         vm.awaitIncident(began, "bravo", "may be better than the one in use. It was set aside");
-        assertThat(DiskCopiesDriver.readKept(vm.kept("bravo", "bad").getFirst(), block))
-                .isEqualTo(block.bytes());
+        vm.stop();
+        Files.move(
+                vm.kept("bravo", "bad").getFirst().resolve("data.raw"),
+                vm.on("bravo").file(),
+                StandardCopyOption.REPLACE_EXISTING);
+        cluster.belay("vm start " + vm.name() + " --copy-on bravo --yes");
+        vm.awaitProtected();
+        vm.assertIntactEverywhere(block);
     }
 
     @Test
@@ -213,16 +220,21 @@ class DamagedCopyTest {
     }
 
     @Test
-    void rebuildsOnlyCopyFromItsOpenFile() throws IOException {
+    void rebuildsBothCopiesFromAnOpenFile() throws IOException {
         var block = vm.writeBlock();
-        var primary = vm.primary();
-        new MirroredVmDriver(cluster, vm.name(), vm.guest())
-                .assertUninterrupted(() -> {
-                    cluster.lab().servers().forEach(server -> vm.on(server).delete());
-                    vm.awaitIncident(began, primary, "deleted while it was in use");
-                    vm.awaitProtected();
-                });
-        vm.assertIntactEverywhere(block);
+        var mirrored = new MirroredVmDriver(cluster, vm.name(), vm.guest());
+        // Each server checks its files at its own time, so either may report first.
+        for (int round = 0; round < 3; round++) {
+            mirrored.assertUninterrupted(() ->
+                    assertRebuilds(
+                            vm.primary(),
+                            copy -> {
+                                vm.on(vm.peer()).delete();
+                                copy.delete();
+                            },
+                            "deleted while it was in use"));
+            vm.assertIntactEverywhere(block);
+        }
     }
 
     @Test

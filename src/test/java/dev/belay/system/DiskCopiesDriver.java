@@ -19,7 +19,11 @@ record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
     static final int BLOCK_BYTES = 4096;
 
     /** A file of one block in the guest, and its place on the disk. */
-    record Block(String file, String checksum, long offset, byte[] bytes) {}
+    record Block(String file, String checksum, long offset, String text) {
+        byte[] bytes() {
+            return text.getBytes(StandardCharsets.ISO_8859_1);
+        }
+    }
 
     static DiskCopiesDriver create(ClusterDriver cluster, String name, String level)
             throws IOException {
@@ -106,7 +110,7 @@ record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
                 await().atMost(ClusterDriver.TIMEOUT)
                         .until(() -> contentsOn(peer()).indexOf(start), index -> index >= 0);
         assertThat(contentsOn(primary()).indexOf(start)).isEqualTo(offset);
-        return new Block(file, checksum, offset, start.getBytes(StandardCharsets.ISO_8859_1));
+        return new Block(file, checksum, offset, start);
     }
 
     private String contentsOn(String server) throws IOException {

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Lets Belay find decay by itself, at the levels {@code restart} and {@code system}. */
+@Tag("disks")
 class ScheduledComparisonTest {
     @RegisterExtension
     static final LabExtension LAB =
@@ -24,13 +25,11 @@ class ScheduledComparisonTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    @Tag("disks")
     void findsDecayOfMirroredVm() throws IOException {
         assertFindsDecay("mirrored", "RESTART");
     }
 
     @Test
-    @Tag("lockstep")
     void findsDecayOfLockstepVm() throws IOException {
         assertFindsDecay("paired", "SYSTEM");
     }

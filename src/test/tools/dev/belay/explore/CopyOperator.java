@@ -68,7 +68,7 @@ final class CopyOperator {
                                 OutdatedCopyModel.firstEpochOfChoice(world, server, vm, state.vm())
                                         .isPresent())
                         .max(
-                                Comparator.comparing(server ->
+                                Comparator.comparingInt(server ->
                                         world.vmCopies.get(vm).on(server).writes().bitCount()));
         // Without any complete copy, only a backup helps.
         if (best.isPresent() ? choose(vm, best.get()) : stop(vm)) {
@@ -95,7 +95,7 @@ final class CopyOperator {
     }
 
     private boolean stop(int vm) {
-        scheduler.takeStep(Verb.REQUEST, vm, VmRequestKind.KILL.ordinal());
+        scheduler.takeStep(Verb.REQUEST, vm, VmRequestKind.KILL.stepArgument());
         return world.journal.vmState(vm) instanceof VmState.Present state
                 && !state.vm().shouldRun();
     }

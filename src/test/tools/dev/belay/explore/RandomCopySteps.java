@@ -35,8 +35,8 @@ final class RandomCopySteps {
             case 0, 1, 2, 3 -> take(Verb.BACK_UP_COPY, server, vm);
             case 4, 5, 6 -> take(Verb.CHECK_COPY, server, vm, random.nextInt(3));
             case 7 -> take(Verb.CHOOSE_COPY, server, vm);
-            case 8 -> take(Verb.REQUEST, vm, VmRequestKind.KILL.ordinal());
-            case 9, 10, 11 -> take(Verb.REQUEST, vm, VmRequestKind.START.ordinal());
+            case 8 -> take(Verb.REQUEST, vm, VmRequestKind.KILL.stepArgument());
+            case 9, 10, 11 -> take(Verb.REQUEST, vm, VmRequestKind.START.stepArgument());
             case 12 -> {
                 take(Verb.POWER_OFF, server);
                 take(Verb.ROLL_BACK_SERVER, server, vm);

@@ -40,4 +40,9 @@ enum VmRequestKind {
                     throw new IllegalStateException("This request depends on the disk copies");
         };
     }
+
+    /** Returns the number that stands for this kind in a {@link Step}. */
+    int stepArgument() {
+        return ordinal();
+    }
 }

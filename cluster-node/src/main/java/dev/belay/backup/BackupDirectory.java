@@ -2,9 +2,6 @@ package dev.belay.backup;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.InvalidPathException;
-import java.nio.file.AccessDeniedException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -16,13 +13,16 @@ import dev.belay.input.Mappers;
 import dev.belay.os.FileHandle;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -225,26 +225,32 @@ public record BackupDirectory(Path path) {
      * @param isKnown whether the original VM uses a file
      */
     public static Optional<String> serverFilesWarning(ObjectNode spec, Predicate<String> isKnown) {
- return serverFiles(spec).filter(isKnown.negate())
-   .map(BackupDirectory::printable)
-   .reduce((first, second) -> first + ", " + second)
-   .map("The backup lets the VM read files that are not in the backup. Check that they are meant for it: %s"::formatted);
-}
+        return serverFiles(spec)
+                .filter(isKnown.negate())
+                .map(BackupDirectory::printable)
+                .reduce((first, second) -> first + ", " + second)
+                .map(
+                        "The backup lets the VM read files that are not in the backup. Check that they are meant for it: %s"
+                                ::formatted);
+    }
 
-/** Returns whether one of those files exists here, and not every user may read it. */
-public static boolean namesPrivateServerFile(ObjectNode spec, Predicate<String> isKnown) {
- return serverFiles(spec).filter(isKnown.negate()).anyMatch(file -> {
-  try {
-   return !Files.getPosixFilePermissions(Path.of(file)).contains(PosixFilePermission.OTHERS_READ);
-  } catch (AccessDeniedException _) {
-   return true;
-  } catch (IOException | InvalidPathException _) {
-   return false;
-  }
- });
-}
+    /** Returns whether one of those files exists here, and not every user may read it. */
+    public static boolean namesPrivateServerFile(ObjectNode spec, Predicate<String> isKnown) {
+        return serverFiles(spec)
+                .filter(isKnown.negate())
+                .anyMatch(file -> {
+                    try {
+                        return !Files.getPosixFilePermissions(Path.of(file))
+                                .contains(PosixFilePermission.OTHERS_READ);
+                    } catch (AccessDeniedException _) {
+                        return true;
+                    } catch (IOException | InvalidPathException _) {
+                        return false;
+                    }
+                });
+    }
 
-private static Stream<String> serverFiles(ObjectNode spec) {
+    private static Stream<String> serverFiles(ObjectNode spec) {
         var devices =
                 Stream.concat(
                         spec.path("cdroms").valueStream(),
@@ -255,9 +261,9 @@ private static Stream<String> serverFiles(ObjectNode spec) {
                                 Stream.of(device, device.path("path"), device.path("image"))))
                 .map(JsonNode::asText)
                 .filter(file -> file.contains("/") || file.contains(":"));
-}
+    }
 
-private Optional<ObjectNode> uncheckedSpecification() {
+    private Optional<ObjectNode> uncheckedSpecification() {
         try {
             return readJson(SPEC_FILE) instanceof ObjectNode spec
                     ? Optional.of(spec)

@@ -222,7 +222,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
             var actual =
                     expected.lacksHash()
                             ? Checksum.withoutHash(Files.size(file))
-                            : Checksum.of(file, bytesReadListener, LinkOption.NOFOLLOW_LINKS);
+                            : hash(file, bytesReadListener);
             DamageMarker.update(file, !actual.equals(expected));
             return actual.equals(expected)
                     ? Optional.empty()
@@ -234,6 +234,17 @@ public record BackupVerification(Integrity result, List<String> problems) {
             }
             return Optional.of(
                     "%s cannot be read (%s)".formatted(file.getFileName(), e.getMessage()));
+        }
+    }
+
+    /** A restart of the storage server fails a read too, so only a second failure counts. */
+    private static Checksum hash(Path file, LongConsumer bytesReadListener) throws IOException {
+        try {
+            return Checksum.of(file, bytesReadListener, LinkOption.NOFOLLOW_LINKS);
+        } catch (FileSystemException | ClosedChannelException e) {
+            throw e;
+        } catch (IOException _) {
+            return Checksum.of(file, bytesReadListener, LinkOption.NOFOLLOW_LINKS);
         }
     }
 }

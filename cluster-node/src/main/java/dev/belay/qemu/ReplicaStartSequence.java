@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
@@ -457,12 +458,19 @@ final class ReplicaStartSequence {
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
         replica.setAwaitingMigration(true);
         try {
-            // The mirror's daemon may have a file open that is no longer at its path.
-            replica.copy().requireFilesInPlace();
+            // The daemon still has an unlinked file, but QEMU would open it by its path.
+            var verdict = replica.copy().checkNow().verdict();
+            if (verdict == CopyVerdict.DAMAGED || replica.spec().usesFastPath()) {
+                replica.copy().requireFilesInPlace();
+            }
             confined = confinement.shouldConfine();
             // The other copy's disk has failed, so it may differ anywhere when it returns.
             for (var map : ChangeTracker.mapsOf(settings, replica.spec()).values()) {
-                map.reset();
+                if (verdict.isLost()) {
+                    map.delete();
+                } else {
+                    map.reset();
+                }
             }
             replica.saveManifest(replica.manifest().withTaps(taps));
             createMutedTaps();

@@ -172,7 +172,7 @@ final class VerificationJob {
 
     private String unreadableRemedy(boolean mayRewrite) {
         if (loser.isPresent()) {
-            return "A resync from the other copy rewrites them.";
+            return "A resync from the other copy rewrites them. If the copies also differ, it waits until you choose one.";
         }
         return (mayRewrite
                         ? "Lockstep cannot rewrite them while the other copy has faults too. Lower the level (belay vm protect %1$s --level component), and run: belay vm verify %1$s"

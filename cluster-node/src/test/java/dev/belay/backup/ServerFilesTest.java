@@ -16,10 +16,14 @@ class ServerFilesTest {
     void findsPrivateFileThatOriginalVmDoesNotUse(@TempDir Path dir) throws IOException {
         var file = dir.resolve("secret");
         var spec = JsonNodeFactory.instance.objectNode().put("initrd", file.toString());
-        assertThat(BackupDirectory.serverFilesWarning(spec, _ -> false).orElseThrow()).endsWith(file.toString());
-        assertThat(BackupDirectory.namesPrivateServerFile(spec, _ -> false)).as("missing").isFalse();
+        assertThat(BackupDirectory.serverFilesWarning(spec, _ -> false).orElseThrow())
+                .endsWith(file.toString());
+        assertThat(BackupDirectory.namesPrivateServerFile(spec, _ -> false))
+                .as("missing")
+                .isFalse();
 
-        Files.setPosixFilePermissions(Files.createFile(file), PosixFilePermissions.fromString("rw-r--r--"));
+        Files.setPosixFilePermissions(
+                Files.createFile(file), PosixFilePermissions.fromString("rw-r--r--"));
         assertThat(BackupDirectory.namesPrivateServerFile(spec, _ -> false)).isFalse();
 
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r-----"));

@@ -1,6 +1,5 @@
 package dev.belay.cli.vm;
 
-import java.util.function.Predicate;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
@@ -20,6 +19,7 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -157,7 +157,7 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     /** A guest must not get to read a private file before the operator has seen its name. */
-private void checkServerFiles(Session session, ObjectNode spec, String originalName)
+    private void checkServerFiles(Session session, ObjectNode spec, String originalName)
             throws InterruptedException {
         var originalVm =
                 originalName.isBlank()
@@ -167,14 +167,17 @@ private void checkServerFiles(Session session, ObjectNode spec, String originalN
                                 .map(vm -> vm.body().toString())
                                 .orElse("");
         Predicate<String> isKnown = file -> originalVm.contains(TextNode.valueOf(file).toString());
-var warning = BackupDirectory.serverFilesWarning(spec, isKnown);
-if (!noStart && BackupDirectory.namesPrivateServerFile(spec, isKnown)) {
- throw new CliException(warning.orElseThrow() + ". At least one is not readable by every user. Nothing was changed.", "If they are right, restore with --no-start, and then start the VM.");
-}
-warning.ifPresent(text -> session.err().println("WARNING: " + text));
-}
+        var warning = BackupDirectory.serverFilesWarning(spec, isKnown);
+        if (!noStart && BackupDirectory.namesPrivateServerFile(spec, isKnown)) {
+            throw new CliException(
+                    warning.orElseThrow()
+                            + ". At least one is not readable by every user. Nothing was changed.",
+                    "If they are right, restore with --no-start, and then start the VM.");
+        }
+        warning.ifPresent(text -> session.err().println("WARNING: " + text));
+    }
 
-/** Returns the specification with the disks that were put on shared storage, if any. */
+    /** Returns the specification with the disks that were put on shared storage, if any. */
     private ObjectNode writeSharedDisks(Session session, ObjectNode spec, String originalName)
             throws IOException, InterruptedException {
         boolean isOriginalShared =

@@ -199,10 +199,13 @@ final class JobRunner {
                             vm,
                             replyTo -> new ServerQueryHandler.VerifyDueBackups(request, replyTo));
             if (reply instanceof Reply.Done<?>) {
-                result = await(work, startedAt, CompletableFuture.completedFuture(reply));
-                if (result.flatMap(BackupAttempt::directory).isEmpty()) {
-                    return result;
+                var attempt = await(work, startedAt, CompletableFuture.completedFuture(reply));
+                if (attempt.isEmpty()) {
+                    return attempt;
                 }
+                // The first failure is reported, but the other servers may have backups of their
+                // own.
+                result = result.filter(earlier -> earlier.directory().isEmpty()).or(() -> attempt);
             }
         }
         return result.or(() ->

@@ -12,13 +12,13 @@ import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.http.HandlerGroup;
+import dev.belay.http.Json;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.TimeMark;
-import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.ComparisonRequest;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
@@ -74,8 +74,7 @@ record CopyComparer(
     private Source<ProgressLine, NotUsed> finish(ReplicaIds.Pair pair, ProgressLine last)
             throws JsonProcessingException {
         var result =
-                StoredJson.MAPPER.treeToValue(
-                        last.result().remove(RESULT_FIELD), CopyComparison.class);
+                Json.MAPPER.treeToValue(last.result().remove(RESULT_FIELD), CopyComparison.class);
         return Source.completionStage(record(pair, result))
                 .flatMapConcat(failure ->
                         failure.isPresent()

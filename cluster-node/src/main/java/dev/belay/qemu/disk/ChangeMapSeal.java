@@ -24,7 +24,7 @@ final class ChangeMapSeal {
                     file(map),
                     ByteBuffer.allocate(BYTES)
                             .putLong(changedAt(map.diskFile()))
-                            .putLong(changedAt(map.file()))
+                            .putLong(mapChangedAt(map))
                             .put((byte) (hasAllMarks ? 1 : 0))
                             .array());
         }
@@ -40,7 +40,7 @@ final class ChangeMapSeal {
         }
         var seal = ByteBuffer.wrap(Files.readAllBytes(file(map)));
         // An earlier time is harmless: a power cut has dropped a write that was marked.
-        if (changedAt(map.diskFile()) > seal.getLong() || changedAt(map.file()) > seal.getLong()) {
+        if (changedAt(map.diskFile()) > seal.getLong() || mapChangedAt(map) > seal.getLong()) {
             throw new IOException("another program has modified the disk or its change map");
         }
         return seal.get() == 1;
@@ -48,8 +48,7 @@ final class ChangeMapSeal {
 
     /** Returns whether the disk's file has changed since it was closed. */
     static boolean wasDiskEdited(ChangeMap map) throws IOException {
-        return map.exists()
-                && exists(map)
+        return exists(map)
                 && changedAt(map.diskFile())
                         > ByteBuffer.wrap(Files.readAllBytes(file(map))).getLong();
     }
@@ -73,6 +72,11 @@ final class ChangeMapSeal {
 
     private static Path file(ChangeMap map) {
         return Path.of(map.diskFile() + ".closed");
+    }
+
+    /** A disk without a map has a seal too. */
+    private static long mapChangedAt(ChangeMap map) throws IOException {
+        return map.exists() ? changedAt(map.file()) : 0;
     }
 
     private static long changedAt(Path file) throws IOException {

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Judges this server's closed copy of a VM's disks for one use, and stamps it for that use (safety
@@ -143,7 +144,7 @@ final class CopyAdmission {
     }
 
     /**
-     * Stamps a suspicion before its evidence is erased. The maps begin anew, so that their marks
+     * Stamps a suspicion before its evidence is erased. The maps start over, so that their marks
      * show which later differences the guest has caused.
      */
     private void keepSuspicion() throws IOException {
@@ -191,7 +192,11 @@ final class CopyAdmission {
                                 Optional.of("may be better than the one in use")
                                         .filter(_ -> expected.mustBeKept()));
         var affected =
-                expected.mustBeKept() && damage.isEmpty() ? disks : damagedDisks(damage, disks);
+                Stream.concat(
+                                damagedDisks(damage, disks).stream(),
+                                disks.stream().filter(_ -> expected.mustBeKept()))
+                        .distinct()
+                        .toList();
         var existing =
                 affected.stream().filter(disk -> Files.exists(paths.diskFile(vm, disk))).toList();
         boolean wasDamagedInUse = evidence.stamp().flatMap(CopyStamp::damage).isPresent();

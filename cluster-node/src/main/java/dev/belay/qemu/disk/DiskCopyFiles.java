@@ -435,7 +435,9 @@ public final class DiskCopyFiles {
         DurableFile.force(paths.directory(vm));
         listener.onOpened(admission.open(names));
         admission.incident().ifPresent(listener::onIncident);
-        keptCopies.requireRoomToRebuild(vm, names);
+        var intactDisks = IntactDisks.in(paths.directory(vm));
+        keptCopies.requireRoomToRebuild(
+                vm, names.stream().filter(name -> !intactDisks.contains(name)).toList());
         preallocate(vm, disks);
         return baseEpoch;
     }

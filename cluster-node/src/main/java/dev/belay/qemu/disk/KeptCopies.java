@@ -48,7 +48,7 @@ final class KeptCopies {
         var directory =
                 create(
                         paths.keptDirectory(vm, epoch, "bad"),
-                        "Set aside, because the copy of VM '%s' %s\n\nTo use it after all, stop the VM, move the files back to %s, and run: belay vm start %1$s --copy-on <server>\n"
+                        "Set aside, because the copy of VM '%s' %s\n\nTo use it after all:\n1. Stop the VM. Unless all its disks are here, let the rebuild finish first.\n2. Delete %s/mark.json, if it exists.\n3. Move the files from here to %3$s.\n4. Run: belay vm start %1$s --copy-on <server>\n"
                                 .formatted(vm, cause, paths.directory(vm)));
         var unmerged =
                 DiskCopyMarkers.readMarker(paths.directory(vm))

@@ -68,6 +68,9 @@ public final class OpenCopy {
             CopyStamps stamps, Path directory, VmName vm, List<String> disks, CopyStamp stamp)
             throws IOException {
         var copy = new OpenCopy(stamps, directory, vm, disks, stamp);
+        for (var map : copy.missingMaps()) {
+            ChangeMapSeal.delete(map);
+        }
         copy.write(stamp);
         return copy;
     }
@@ -118,9 +121,12 @@ public final class OpenCopy {
         var previous = CURRENT.get(directory);
         if (previous != null) {
             previous.lock.lock();
-            previous.isSuperseded = true;
-            CURRENT.remove(directory, previous);
-            previous.lock.unlock();
+            try {
+                previous.isSuperseded = true;
+                CURRENT.remove(directory, previous);
+            } finally {
+                previous.lock.unlock();
+            }
         }
     }
 
@@ -154,29 +160,60 @@ public final class OpenCopy {
 
     /** Call this once every writer has exited. */
     public Optional<CopyCheck> close() throws IOException {
-        return update(current -> current.withCounter(current.counter() + 1));
+        return update(current -> {
+            sealDisksWithoutMaps();
+            return current.withCounter(current.counter() + 1);
+        });
+    }
+
+    /** Firmware disks have no map that would seal them. */
+    private void sealDisksWithoutMaps() {
+        for (var map : isTracked() ? missingMaps() : List.<ChangeMap>of()) {
+            try {
+                ChangeMapSeal.writeIfAbsent(map, false);
+            } catch (IOException e) {
+                log.warn("Could not seal {}: {}", map.diskFile(), e.toString());
+            }
+        }
+    }
+
+    private List<ChangeMap> missingMaps() {
+        return disks.stream()
+                .map(disk -> ChangeMap.of(DiskCopyPaths.diskFile(directory, disk)))
+                .filter(map -> !map.exists())
+                .toList();
     }
 
     /** Keeps the first reason. The verdict holds even if the stamp cannot be written. */
     public void markSuspect(String reason) {
         lock.lock();
-        stamp = stamp.withSuspicion(stamp.suspicion().or(() -> Optional.of(reason)));
-        lock.unlock();
+        try {
+            stamp = stamp.withSuspicion(stamp.suspicion().or(() -> Optional.of(reason)));
+        } finally {
+            lock.unlock();
+        }
     }
 
     /** Ends a suspicion, unless another one has arisen since this one was read. */
     public void clearSuspicion(String reason) {
         lock.lock();
-        stamp = stamp.withSuspicion(stamp.suspicion().filter(current -> !current.equals(reason)));
-        lock.unlock();
+        try {
+            stamp =
+                    stamp.withSuspicion(
+                            stamp.suspicion().filter(current -> !current.equals(reason)));
+        } finally {
+            lock.unlock();
+        }
     }
 
     /** A worse verdict hides the suspicion. */
     public Optional<String> suspicion() {
         lock.lock();
-        var suspicion = stamp.suspicion();
-        lock.unlock();
-        return suspicion;
+        try {
+            return stamp.suspicion();
+        } finally {
+            lock.unlock();
+        }
     }
 
     /** Judges the files without writing anything. A failing disk may allow only that. */

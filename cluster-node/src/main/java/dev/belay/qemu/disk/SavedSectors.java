@@ -20,19 +20,6 @@ import java.util.TreeSet;
  * Nothing is created until there is something to save. All methods block.
  */
 public final class SavedSectors {
-    private static final String NOTE =
-            """
-            Only the sectors of VM '%1$s' that a repair overwrote on %2$s
-
-            To put them back, stop the VM. Then run this here for each DISK, and start the VM with
-            'belay vm start %1$s --copy-on %3$s'. It undoes any later writes to these sectors.
-
-            while read -r offset length; do
-              dd if=DISK.raw of=../%1$s/DISK.raw bs=1M skip="$offset" seek="$offset" count="$length" \\
-                iflag=skip_bytes,count_bytes oflag=seek_bytes conv=notrunc status=none
-            done < DISK.ranges
-            """;
-
     private final Path directory;
     private final String note;
     private final ServerName localServer;
@@ -49,7 +36,19 @@ public final class SavedSectors {
         directory =
                 new DiskCopyPaths(settings)
                         .keptDirectory(localReplica.vm(), localReplica.epoch(), "overwritten");
-        note = NOTE.formatted(localReplica.vm(), owner, localServer);
+        note =
+                """
+                Only the sectors of VM '%1$s' that a repair overwrote on %2$s
+
+                To put them back, stop the VM. Then run this here for each DISK, and start the VM with
+                'belay vm start %1$s --copy-on %3$s'. It undoes any later writes to these sectors.
+
+                while read -r offset length; do
+                  dd if=DISK.raw of=../%1$s/DISK.raw bs=1M skip="$offset" seek="$offset" count="$length" \\
+                    iflag=skip_bytes,count_bytes oflag=seek_bytes conv=notrunc status=none
+                done < DISK.ranges
+                """
+                        .formatted(localReplica.vm(), owner, localServer);
     }
 
     /** The data is durable only after {@link #flush}. */

@@ -21,6 +21,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -219,6 +220,25 @@ class CopyAdmissionTest {
         start(expecting(0, Optional.of(refusals.getLast().reason()), false, false));
         writeAndClose(2);
         assertRefused(ExpectedCopy.UNKNOWN, CopyVerdict.SUSPECT, "replaced by another file");
+    }
+
+    @Test
+    void editOfDiskWithoutChangeMapIsFound() throws IOException {
+        ChangeMap.of(disk).delete();
+        for (int run = 0; run < 2; run++) {
+            start(ExpectedCopy.UNKNOWN);
+            editUntilChangeTimeDiffers();
+            var _ = opened.getLast().close();
+        }
+        editUntilChangeTimeDiffers();
+        assertRefused(ExpectedCopy.UNKNOWN, CopyVerdict.SUSPECT, "changed by another program");
+    }
+
+    private void editUntilChangeTimeDiffers() throws IOException {
+        var before = Files.getAttribute(disk, "unix:ctime");
+        while (Files.getAttribute(disk, "unix:ctime").equals(before)) {
+            Files.write(disk, new byte[] {7}, StandardOpenOption.WRITE);
+        }
     }
 
     @Test

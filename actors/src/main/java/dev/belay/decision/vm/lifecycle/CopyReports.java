@@ -5,16 +5,13 @@ import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.ServerName;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * Records what the servers find out about the copies of a VM's disks. {@link DamagedCopies} acts on
@@ -80,26 +77,6 @@ final class CopyReports {
                 && state instanceof VmState.Starting starting
                 && starting.replicaId().server().equals(report.replicaId().server())
                 && starting.replicaId().epoch().isAfter(report.replicaId().epoch());
-    }
-
-    /**
-     * A sync ends the doubt about its source, but compares it only with the target. Any other copy
-     * may be the better one, even if its server's reports were lost. The verdict UNLINKED can hide
-     * a suspicion.
-     */
-    static void keepRivals(VmDecisionBuilder builder, ServerName source, ServerName target) {
-        var health = builder.vm().copyHealth();
-        var rivals =
-                health.checkOn(source).verdict() == CopyVerdict.SOUND
-                        ? health.dispute().stream().flatMap(dispute -> dispute.servers().stream())
-                        : Stream.concat(
-                                builder.view().servers().stream().map(ClusterView.ServerView::name),
-                                health.copies().stream().map(CopyHealth.Copy::server));
-        rivals.distinct()
-                .filter(server -> !server.equals(source) && !server.equals(target))
-                .filter(server -> !health.kept().contains(server))
-                .forEachOrdered(
-                        server -> builder.addEvent(new VmEvent.CopyKept(builder.at(), server)));
     }
 
     /** A revert, or an operator's choice of a copy, disowns what earlier replicas had open. */

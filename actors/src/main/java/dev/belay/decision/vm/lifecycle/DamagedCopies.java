@@ -50,8 +50,8 @@ final class DamagedCopies {
     }
 
     /**
-     * If both files were unlinked, the peer's is rebuilt first, from the primary's open file. If
-     * both copies are damaged, nothing is gained.
+     * If both files are known to be unlinked, the peer's is rebuilt from the primary's open file.
+     * If both copies are damaged, nothing is gained.
      */
     private static Optional<ReplicaId> loserOf(Vm vm, ReplicaIds.Pair pair) {
         var primary = verdictOf(vm, pair.primary());

@@ -80,7 +80,7 @@ final class VmPairing {
                                 .addEvent(
                                         new VmEvent.PairGranted(
                                                 context.at(), state.replicaId(), secondary));
-                CopyReports.keepRivals(builder, state.replicaId().server(), server);
+                RivalCopies.keep(builder, state.replicaId().server(), server);
                 yield builder.addAction(prepareSecondaryAction((Syncing) builder.state())).build();
             }
             case VmInput.ReservationRefused refusal
