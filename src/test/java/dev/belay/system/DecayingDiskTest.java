@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -71,54 +72,55 @@ class DecayingDiskTest {
 
     @Test
     void resyncRewritesUnreadableSectorOfItsSource() throws IOException {
-        long offset = 30 << 20;
-        vm.guest()
-                .runShell(
-                        "yes | dd of=/dev/vda bs=4096 count=1 seek=%d conv=fsync"
-                                .formatted(offset / BLOCK_BYTES));
-        var bytes = vm.on(vm.primary()).read(offset, BLOCK_BYTES);
+        long offset = writeUnusedBlock(30);
         vm.stop();
+        vm.on("alpha").makeUnreadable(offset, BLOCK_BYTES);
+        // An edit makes the VM start on alpha, and the resync read the whole disk.
+        vm.on("bravo").edit(0, 1);
+
         vm.start();
-        vm.awaitProtected();
-        var server = vm.primary();
-
-        resyncWithUnreadableSector(offset);
 
         vm.awaitProtected();
-        vm.awaitIncident(began, server, "unreadable, and were rewritten.*Check the guest's files");
-        assertThat(vm.on(server).read(offset, BLOCK_BYTES)).isEqualTo(bytes).startsWith('y');
+        vm.awaitIncident(began, "alpha", "unreadable, and were rewritten.*Check the guest's files");
+        assertThat(vm.on("alpha").read(offset, 2)).asString().isEqualTo("y\n");
     }
 
     @Test
-    void resyncLetsOperatorGiveUpSectorThatMayBeNewer() throws IOException {
-        resyncWithUnreadableSector(block.offset());
-
-        var remedy = Pattern.compile("dd if=.* conv=notrunc");
-        cluster.awaitField("old", "explanation", remedy.pattern());
-        assertThat(vm.read(vm.peer(), block)).isEqualTo(block.bytes());
-        Script.run(
-                remedy.matcher(cluster.vm("old").path("explanation").asText())
-                        .results()
-                        .findFirst()
-                        .orElseThrow()
-                        .group()
-                        .split(" "));
-
-        vm.awaitProtected();
-    }
-
-    private void resyncWithUnreadableSector(long offset) {
-        var server = vm.primary();
+    void resyncLetsOperatorGiveUpSectorThatOnlyItsSourceHad() throws IOException {
         var peer = vm.peer();
         cluster.lab().cutPower(peer);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.vm("old").path("secondary").isNull());
-        vm.on(server).makeUnreadable(offset, BLOCK_BYTES);
-        // An edit makes the resync read the whole disk.
-        vm.on(peer).edit(0, 1);
+        vm.on(vm.primary()).makeUnreadable(writeUnusedBlock(29), BLOCK_BYTES);
         cluster.lab().start(peer);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
+
+        var remedy = Pattern.compile("dd if=.* conv=notrunc");
+        var command =
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .until(
+                                () ->
+                                        remedy.matcher(
+                                                        cluster.vm("old")
+                                                                .path("explanation")
+                                                                .asText())
+                                                .results()
+                                                .findFirst(),
+                                Optional::isPresent);
+        Script.run(command.orElseThrow().group().split(" "));
+
+        vm.awaitProtected();
+        vm.assertIntactEverywhere(block);
+    }
+
+    /** Writes beyond what the guest's file system uses, and returns the offset. */
+    private static long writeUnusedBlock(long mebibyte) throws IOException {
+        vm.guest()
+                .runShell(
+                        "yes | dd of=/dev/vda bs=4096 count=1 seek=%d conv=fsync"
+                                .formatted(mebibyte * 256));
+        return mebibyte << 20;
     }
 
     @Test

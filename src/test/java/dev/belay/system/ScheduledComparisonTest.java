@@ -41,7 +41,7 @@ class ScheduledComparisonTest {
         awaitNextComparison(vm);
         assertThat(cluster.overview()).doesNotContain("copies/" + name, "copy-damage/" + name);
         assertThat(cluster.belay("vm show " + name)).containsIgnoringCase("compared");
-        assertThat(RawApi.getText(cluster.lab(), "/metrics"))
+        assertThat(RawApi.getText(cluster.lab(), "/api/v1/metrics"))
                 .contains("belay_vm_copies_compared_timestamp_seconds{vm=\"" + name);
 
         for (var server : List.of(vm.peer(), vm.primary())) {
