@@ -3,11 +3,11 @@ package dev.belay.qemu;
 import dev.belay.decision.CopyComparison;
 import dev.belay.decision.DiskPosition;
 import dev.belay.decision.DiskRange;
+import dev.belay.job.ComparisonField;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
-import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.mirror.CopyPair.Side;
 import dev.belay.qemu.mirror.SectorRewriter;
 import dev.belay.qemu.pair.CopyRepair;
@@ -114,8 +114,8 @@ final class VerificationJob {
         result.put("needsChoice", isRecorded && loser.isEmpty() && !unrepaired.isEmpty());
         if (isRecorded) {
             result.put(
-                    "comparison",
-                    StoredJson.MAPPER.valueToTree(
+                    ComparisonField.NAME,
+                    ComparisonField.encode(
                             new CopyComparison(
                                     request.from(),
                                     resumeAt,

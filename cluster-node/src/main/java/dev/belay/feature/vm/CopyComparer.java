@@ -12,7 +12,7 @@ import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.http.HandlerGroup;
-import dev.belay.http.Json;
+import dev.belay.job.ComparisonField;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ReplicaId;
@@ -36,9 +36,6 @@ import org.apache.pekko.stream.javadsl.Source;
  */
 record CopyComparer(
         ClusterReader reader, EntityRequests entities, ServerQueries servers, Duration timeout) {
-    /** The field of the primary's last line that is meant for the cluster log, not the client. */
-    private static final String RESULT_FIELD = "comparison";
-
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration RESYNC_START_TIMEOUT = Duration.ofMinutes(2);
 
@@ -53,7 +50,7 @@ record CopyComparer(
                 .map(progress ->
                         progress.merge(peerStream)
                                 .flatMapConcat(line ->
-                                        line.result().has(RESULT_FIELD)
+                                        line.result().has(ComparisonField.NAME)
                                                 ? finish(pair, line)
                                                 : Source.single(line)));
     }
@@ -73,8 +70,7 @@ record CopyComparer(
 
     private Source<ProgressLine, NotUsed> finish(ReplicaIds.Pair pair, ProgressLine last)
             throws JsonProcessingException {
-        var result =
-                Json.MAPPER.treeToValue(last.result().remove(RESULT_FIELD), CopyComparison.class);
+        var result = ComparisonField.removeFrom(last);
         return Source.completionStage(record(pair, result))
                 .flatMapConcat(failure ->
                         failure.isPresent()
