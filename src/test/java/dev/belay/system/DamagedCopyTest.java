@@ -78,6 +78,11 @@ class DamagedCopyTest {
         var block = vm.writeBlock();
         vm.stop();
         vm.on("alpha").rollBack();
+        // As after a rollback of the whole server, only the cluster log knows better.
+        Files.delete(
+                cluster.lab()
+                        .configFile("alpha")
+                        .resolveSibling("data/copy-counters/" + vm.name()));
 
         vm.start();
 

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Corrupts sectors below the file system and makes them unreadable (safety rule 48). */
 @Tag("disks")
@@ -124,7 +126,7 @@ class DecayingDiskTest {
     }
 
     @Test
-    void operatorChoosesTheMirrorWhenCopiesDiffer() throws IOException {
+    void operatorChoosesTheMirrorWhenCopiesDiffer(@TempDir Path backups) throws IOException {
         var server = vm.primary();
         vm.on(server).corrupt(block.offset(), 512);
 
@@ -133,6 +135,8 @@ class DecayingDiskTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.overview().contains("The disk copies of old differ"));
         assertThat(vm.failing("vm move old " + vm.peer())).contains("--copy-on");
+        assertThat(cluster.belay("vm backup old --to " + backups))
+                .contains("the VM's disk copies differ");
 
         assertThat(cluster.belay("vm verify old --copy-on " + vm.peer()))
                 .contains("Repaired from the copy on " + vm.peer());

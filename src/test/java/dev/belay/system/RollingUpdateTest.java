@@ -93,6 +93,19 @@ class RollingUpdateTest {
 
         backUpThroughBothBuilds(backupDirectory);
         assertNewJobSettingIsRefused(firstServer, secondServer, backupDirectory);
+        var choice = callApi(firstServer, "POST", "/api/v1/vms/late/verify?copyOn=" + firstServer);
+        assertThat(choice.status()).isEqualTo(409);
+        assertThat(choice.errorText()).contains("requires Belay");
+        for (var server : LAB.lab().servers()) {
+            assertThat(
+                            Script.run(
+                                    "../../belay",
+                                    "vm",
+                                    "verify",
+                                    "late",
+                                    "--api=" + LAB.lab().apiUri(server)))
+                    .contains("are identical");
+        }
 
         // Fail over from the new build to the old build, and back.
         failOver("web", guest);
@@ -127,6 +140,12 @@ class RollingUpdateTest {
         cluster.assertSingleQemu("web");
         // The guest becomes reachable shortly after the migration.
         await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.diskLineCount() == 1);
+        // The copies that the old build created, and those it has kept open, pass the new checks.
+        for (var vm : List.of("web", "late")) {
+            var copies = new DiskCopiesDriver(cluster, vm, guest);
+            copies.awaitProtected();
+            assertThat(copies.status().path("incidents")).as(vm).isEmpty();
+        }
 
         assertOldBuildRefusesToStart(secondServer);
     }
