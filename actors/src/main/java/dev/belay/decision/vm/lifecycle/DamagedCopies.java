@@ -80,12 +80,6 @@ final class DamagedCopies {
                         .formatted(loser.server());
     }
 
-    /** Returns whether a takeover would run the guest on the only copy that has lost data. */
-    static boolean forbidsTakeover(Lockstep state) {
-        return verdictOf(state.vm(), state.secondary()) == CopyVerdict.DAMAGED
-                && verdictOf(state.vm(), state.primary()) != CopyVerdict.DAMAGED;
-    }
-
     private static VmDecisionBuilder abortIfDamaged(VmDecisionBuilder builder, Syncing state) {
         var vm = state.vm();
         if (verdictOf(vm, state.primary()) == CopyVerdict.DAMAGED) {

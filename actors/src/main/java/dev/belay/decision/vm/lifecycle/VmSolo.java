@@ -3,6 +3,7 @@ package dev.belay.decision.vm.lifecycle;
 import static dev.belay.decision.Decision.conflict;
 
 import dev.belay.decision.Component;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmAction;
@@ -59,8 +60,7 @@ final class VmSolo {
                     VmDecisionBuilder.ignored(
                             "its own disk has failed, and %s may be healthy".formatted(peer));
             case VmInput.PeerLost(var reporter, _, _)
-                    when reporter.equals(state.secondary())
-                            && DamagedCopies.forbidsTakeover(state) ->
+                    when reporter.equals(state.secondary()) && isOnlySecondaryDamaged(state) ->
                     VmDecisionBuilder.ignored("its disk copy is damaged");
             // By reporting its peer as lost, a replica requests permission to continue alone. Its
             // server's reachability is not checked, because the report has just arrived from there.
@@ -78,7 +78,7 @@ final class VmSolo {
                     when primary.equals(state.primary())
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
-                            && !DamagedCopies.forbidsTakeover(state)
+                            && !isOnlySecondaryDamaged(state)
                             && ServerEligibility.canContinueWithoutPeer(
                                     context.view(), secondary) ->
                     plannedFailover(
@@ -184,7 +184,7 @@ final class VmSolo {
 
     private static Decision<VmEvent, VmAction> onPrimaryFailed(
             Lockstep state, VmDecisionContext context, VmInput input, String reason) {
-        boolean isSecondaryDamaged = DamagedCopies.forbidsTakeover(state);
+        boolean isSecondaryDamaged = isOnlySecondaryDamaged(state);
         if (!isSecondaryDamaged
                 && ServerEligibility.canContinueWithoutPeer(context.view(), state.secondary())) {
             return failover(state, context, state.secondary(), reason).build();
@@ -260,7 +260,7 @@ final class VmSolo {
         return EvacuationPolicy.replicaToKeepIfPairMustSplit(state, context.view())
                 .filter(survivor ->
                         ServerEligibility.canContinueWithoutPeer(context.view(), survivor))
-                .filter(_ -> !DamagedCopies.forbidsTakeover(state))
+                .filter(_ -> !isOnlySecondaryDamaged(state))
                 .map(survivor ->
                         survivor.equals(state.secondary())
                                 ? beginHandOver(state, context, false)
@@ -283,7 +283,7 @@ final class VmSolo {
                     "Cannot switch over VM '%s': %s".formatted(state.name(), obstacle.get()));
         }
         return state instanceof Lockstep lockstep
-                        && !DamagedCopies.forbidsTakeover(lockstep)
+                        && !isOnlySecondaryDamaged(lockstep)
                         && ServerEligibility.canContinueWithoutPeer(
                                 context.view(), lockstep.secondary())
                 ? beginHandOver(lockstep, context, true)
@@ -375,7 +375,7 @@ final class VmSolo {
         return ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
                 ? Optional.of(state.primary())
                 : Optional.of(state.secondary())
-                        .filter(_ -> !DamagedCopies.forbidsTakeover(state))
+                        .filter(_ -> !isOnlySecondaryDamaged(state))
                         .filter(secondary ->
                                 ServerEligibility.canContinueWithoutPeer(
                                         context.view(), secondary));
@@ -538,5 +538,12 @@ final class VmSolo {
                             ? Optional.of("server " + replicaId.server() + " is down")
                             : Optional.empty();
         };
+    }
+
+    /** A takeover would then run the guest on the only copy that has lost data. */
+    private static boolean isOnlySecondaryDamaged(Lockstep state) {
+        var health = state.vm().copyHealth();
+        return health.checkOf(state.secondary()).verdict() == CopyVerdict.DAMAGED
+                && health.checkOf(state.primary()).verdict() != CopyVerdict.DAMAGED;
     }
 }
