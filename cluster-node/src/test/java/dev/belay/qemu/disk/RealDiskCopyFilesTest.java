@@ -395,8 +395,8 @@ class RealDiskCopyFilesTest {
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
                                 spec(disk("a")), EPOCH.next(), DiskHistory.HAS_RUN))
-                .hasMessageContaining("is missing from")
-                .hasMessageContaining("data/legs/web/a.raw");
+                .hasMessageContaining("disk 'a' is missing")
+                .hasMessageContaining("data/legs/web is damaged");
         assertThat(diskCopies.paths().diskFile(VM, disk("a"))).doesNotExist();
     }
 
@@ -564,7 +564,7 @@ class RealDiskCopyFilesTest {
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
                                 spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN))
-                .hasMessageContaining("'b' of web is missing");
+                .hasMessageContaining("web is damaged: disk 'b' is missing");
     }
 
     @Test
