@@ -227,11 +227,7 @@ record ClusterDriver(Lab lab) {
                 .put("memoryMiB", 128)
                 .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
                 .put("initrd", System.getenv("BELAY_GUEST_INITRD"));
-        spec.putArray("disks")
-                .addObject()
-                .put("name", "data")
-                .put("kind", "mirrored")
-                .put("sizeMiB", 32);
+        spec.withObject("/disks/0").put("name", "data").put("kind", "mirrored").put("sizeMiB", 32);
         var vm =
                 lab.createVm(
                         name,

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
@@ -239,6 +240,31 @@ class DamagedCopyTest {
                             },
                             "deleted while it was in use"));
             vm.assertIntactEverywhere(block);
+        }
+    }
+
+    /** Its QEMU opens the disk by its path at each sync, where it would find the older file. */
+    @Test
+    void fastPathVmKeepsItsDataWhenBothFilesAreReplacedOrDeleted() throws IOException {
+        cluster.deleteVm(vm.name());
+        vm = DiskCopiesDriver.createWith(cluster, "direct", "{'disks': [{'fastPath': true}]}");
+        var mirrored = new MirroredVmDriver(cluster, vm.name(), vm.guest());
+        for (var damage : List.<Consumer<DiskCopy>>of(DiskCopy::rollBack, DiskCopy::delete)) {
+            for (boolean isPrimaryFirst : List.of(true, false)) {
+                cluster.lab().servers().forEach(server -> vm.on(server).remember());
+                var block = vm.writeBlock();
+                var first = isPrimaryFirst ? vm.primary() : vm.peer();
+                var second = cluster.otherServer(first);
+                mirrored.assertUninterrupted(() ->
+                        assertRebuilds(
+                                second,
+                                copy -> {
+                                    damage.accept(vm.on(first));
+                                    damage.accept(copy);
+                                },
+                                "while it was in use"));
+                vm.assertIntactEverywhere(block);
+            }
         }
     }
 

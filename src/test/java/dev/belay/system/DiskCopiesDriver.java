@@ -27,7 +27,12 @@ record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
 
     static DiskCopiesDriver create(ClusterDriver cluster, String name, String level)
             throws IOException {
-        var guest = cluster.createVmWithShell(name, "{'level': '%s'}".formatted(level));
+        return createWith(cluster, name, "{'level': '%s'}".formatted(level));
+    }
+
+    static DiskCopiesDriver createWith(ClusterDriver cluster, String name, String fieldsJson)
+            throws IOException {
+        var guest = cluster.createVmWithShell(name, fieldsJson);
         var driver = new DiskCopiesDriver(cluster, name, guest);
         driver.awaitProtected();
         return driver;

@@ -458,9 +458,8 @@ final class ReplicaStartSequence {
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
         replica.setAwaitingMigration(true);
         try {
-            // The daemon still has an unlinked file, but QEMU would open it by its path.
             var verdict = replica.copy().checkNow().verdict();
-            if (verdict == CopyVerdict.DAMAGED || replica.spec().usesFastPath()) {
+            if (verdict == CopyVerdict.DAMAGED) {
                 replica.copy().requireFilesInPlace();
             }
             confined = confinement.shouldConfine();

@@ -16,6 +16,7 @@ import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
@@ -454,12 +455,13 @@ public final class QemuCommand {
 
     /**
      * Returns the block node for the local disk copy. For a fast-path disk, QEMU opens the file
-     * directly instead of going through the storage daemon.
+     * directly instead of going through the storage daemon. Only the daemon still has a file that
+     * was deleted or replaced (safety rule 46).
      */
     public static ObjectNode namedLocalCopyNode(
             String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int nbdPort) {
         var disk = spec.disks().get(index);
-        if (disk.fastPath()) {
+        if (disk.fastPath() && new DiskCopyFiles(settings).isInPlace(spec.name(), disk)) {
             return DiskNodes.forFastPath(
                     name, disk, index, DiskStorage.of(settings, spec.name(), disk, epoch));
         }

@@ -70,10 +70,7 @@ public final class CopyExplanation {
         var inUse = lostCopyInUse(state).map(copy -> copy.check().verdict());
         if (inUse.equals(Optional.of(CopyVerdict.UNLINKED))) {
             return Optional.of(
-                    "Do not stop the VM: only its running process still has the data. "
-                            + (vm.diskLender().isPresent() && vm.spec().usesFastPath()
-                                    ? "Belay cannot rebuild it with fastPath. Save the guest's data elsewhere, or copy the deleted file from /proc/PID/fd of the storage daemon."
-                                    : "Belay rebuilds the copy once a second server can take a mirror."));
+                    "Do not stop the VM: only its running process still has the data. Belay rebuilds the copy once a second server can take a mirror.");
         }
         return Optional.of(
                 "%sCheck that the server's VM disk is mounted. Otherwise restore a backup, or choose a copy: belay vm start %s --from-outdated-copy, or --copy-on <server> to accept a damaged one."
