@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -26,6 +27,7 @@ class DecayingDiskTest {
 
     private static ClusterDriver cluster;
     private static DiskCopiesDriver vm;
+    private static int sizeMiB = 32;
 
     private DiskCopiesDriver.Block block;
     private Instant began;
@@ -114,6 +116,53 @@ class DecayingDiskTest {
 
         vm.awaitProtected();
         vm.assertIntactEverywhere(block);
+    }
+
+    @Test
+    void resyncSavesWhatDecayedWhileTheVmWasStopped() throws IOException {
+        long offset = writeUnusedBlock(28);
+        vm.stop();
+        // A resync after growth reads the whole disk, so the test does not depend on the write's
+        // age.
+        cluster.belay("vm change old --disk data=%dM".formatted(++sizeMiB));
+        vm.on("alpha").corrupt(offset, 512);
+
+        vm.start();
+
+        assertOtherVersionIsSaved("alpha", offset);
+    }
+
+    @Test
+    void resyncAfterGrowthSavesWhatDecayedButNotWhatTheGuestWrote() throws IOException {
+        long offset = writeUnusedBlock(27);
+        vm.stop();
+        vm.start();
+        vm.awaitProtected();
+        vm.on(vm.primary()).corrupt(offset, 512);
+
+        new MirroredVmDriver(cluster, vm.name(), vm.guest())
+                .assertUninterrupted(() -> {
+                    try {
+                        cluster.belay("vm change old --disk data=%dM".formatted(++sizeMiB));
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                    assertOtherVersionIsSaved(vm.primary(), offset);
+                });
+    }
+
+    private void assertOtherVersionIsSaved(String decayed, long offset) {
+        vm.awaitIncident(
+                began,
+                cluster.otherServer(decayed),
+                "where the guest had not written.* 512 bytes that differed");
+        vm.awaitProtected();
+        assertThat(vm.kept(decayed, "overwritten"))
+                .anySatisfy(kept -> {
+                    assertThat(kept.resolve("data.ranges")).hasContent(offset + " 512");
+                    assertThat(Files.readString(kept.resolve("data.raw")).substring((int) offset))
+                            .isEqualTo("y\n".repeat(256));
+                });
     }
 
     /** Writes beyond what the guest's file system uses, and returns the offset. */

@@ -126,6 +126,7 @@ record CopyCheckModel(World world, ServerModel server, int vm) {
                 expected.suspicion(),
                 expected.isChosen(),
                 expected.mustBeKept(),
+                expected.wasEqual(),
                 expected.disputed());
     }
 

@@ -12,6 +12,7 @@ import java.util.Optional;
  * @param isChosen whether an operator has accepted the copy as it is
  * @param mustBeKept whether the copy may be better than the one in use, so that a sync has to set
  *     it aside
+ * @param wasEqual whether only the running guest's writes can explain a difference from its copy
  * @param disputed where the copy was found to differ from the other one
  */
 public record ExpectedCopy(
@@ -19,9 +20,10 @@ public record ExpectedCopy(
         Optional<String> suspicion,
         boolean isChosen,
         boolean mustBeKept,
+        boolean wasEqual,
         List<DiskRange> disputed) {
     public static final ExpectedCopy UNKNOWN =
-            new ExpectedCopy(0, Optional.empty(), false, false, List.of());
+            new ExpectedCopy(0, Optional.empty(), false, false, false, List.of());
 
     public ExpectedCopy {
         disputed = List.copyOf(disputed);

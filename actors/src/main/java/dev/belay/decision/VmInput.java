@@ -345,6 +345,9 @@ public sealed interface VmInput {
     record CopiesCompared(ReplicaId primary, ReplicaId peer, CopyComparison result)
             implements CopyReport {}
 
+    /** Scheduled comparisons are turned off on the VM's server. */
+    record ComparisonsDisabled() implements CopyReport {}
+
     /**
      * Something that the operator should know about this server's copy, in full sentences.
      *

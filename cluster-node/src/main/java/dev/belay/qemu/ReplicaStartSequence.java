@@ -468,7 +468,7 @@ final class ReplicaStartSequence {
                 if (verdict.isLost()) {
                     map.delete();
                 } else {
-                    map.reset();
+                    map.forgetPoints();
                 }
             }
             replica.saveManifest(replica.manifest().withTaps(taps));

@@ -20,7 +20,7 @@ class CopyJudgeTest {
             new CopyJudge.Disk("root", Optional.empty(), Optional.of(KNOWN), false);
     private static final CopyStamp STAMP = CopyStamp.NONE.withCounter(5);
     private static final ExpectedCopy SUSPECTED =
-            new ExpectedCopy(0, Optional.of("a flush failed"), false, false, List.of());
+            new ExpectedCopy(0, Optional.of("a flush failed"), false, false, false, List.of());
 
     private static CopyJudge.Disk disk(long inode, long size, boolean wasEdited) {
         return new CopyJudge.Disk(
@@ -28,7 +28,7 @@ class CopyJudgeTest {
     }
 
     private static ExpectedCopy expecting(long counter) {
-        return new ExpectedCopy(counter, Optional.empty(), false, false, List.of());
+        return new ExpectedCopy(counter, Optional.empty(), false, false, false, List.of());
     }
 
     private static CopyJudge.Evidence evidence(CopyStamp stamp, CopyJudge.Disk... disks) {
@@ -134,7 +134,7 @@ class CopyJudgeTest {
 
     @Test
     void chosenCopyFailsOnlyIfDiskIsMissing() {
-        var chosen = new ExpectedCopy(9, Optional.of("edited"), true, false, List.of());
+        var chosen = new ExpectedCopy(9, Optional.of("edited"), true, false, false, List.of());
         var damaged = STAMP.withDamage(Optional.of("shortened"));
 
         assertThat(CopyJudge.findings(evidence(damaged, disk(2, 0, true)), chosen)).isEmpty();

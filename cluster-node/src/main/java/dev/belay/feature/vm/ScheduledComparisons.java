@@ -13,6 +13,8 @@ import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.job.ProgressLine;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.FutureFailures;
@@ -80,6 +82,9 @@ public final class ScheduledComparisons {
                         interval.isPositive() && interval.compareTo(RETRY_DELAY) < 0
                                 ? Duration.ZERO
                                 : RETRY_DELAY);
+        if (!interval.isPositive()) {
+            cancelUnfinished(self);
+        }
         ComparisonSchedule.select(
                         node.model().activeVms().values(), node.model().view(), now, interval)
                 .stream()
@@ -89,6 +94,19 @@ public final class ScheduledComparisons {
                                 .noneMatch(job -> job.kind() == DiskJob.Kind.VERIFICATION))
                 .findFirst()
                 .ifPresent(state -> compare(state, ComparisonSchedule.restOfTurn(now)));
+    }
+
+    private void cancelUnfinished(ServerName self) {
+        for (var state : node.model().activeVms().values()) {
+            if (state.vm().copyHealth().resumeAt().isPresent()
+                    && ReplicaIds.current(state).map(ReplicaId::server).equals(Optional.of(self))) {
+                var _ =
+                        CopyComparer.send(
+                                node.entities(), state.name(), new VmInput.ComparisonsDisabled());
+                // The request can be lost, so the next run checks again.
+                nextAttempt = TimeMark.now();
+            }
+        }
     }
 
     private void compare(VmState.Present state, Duration timeLimit) {

@@ -172,6 +172,61 @@ public final class ChangeMap {
         }
     }
 
+    /**
+     * Like {@link #reset}, but the writes that the other copy may lack remain {@link
+     * #recentChanges}.
+     */
+    public synchronized void forgetPoints() throws IOException {
+        try {
+            markChanged(access(this::beginUnrelatedTimeline));
+        } catch (IOException _) {
+            delete();
+        }
+    }
+
+    /**
+     * Erases no mark, because a running writer may just have set it. Returns what to mark again.
+     */
+    private ChunkSet beginUnrelatedTimeline(ChangeMapFormat map) throws IOException {
+        var old = map.readHeader();
+        int firstUnsynced =
+                map.readSyncPoint()
+                        .map(SyncPoint::local)
+                        .filter(point -> point.timeline() == old.current().timeline())
+                        .orElseGet(old::timelineStart)
+                        .generation();
+        int generation = old.current().generation();
+        var header =
+                new Header(
+                        device(),
+                        identity(),
+                        List.of(
+                                new ChangePoint(RANDOM.nextLong(), generation + COOLING_STEP),
+                                new ChangePoint(RANDOM.nextLong(), generation)));
+        eraseRegions(map, header, Math.ceilDiv(old.chunkCount(), header.chunksPerRegion()));
+        map.writeHeader(header);
+        map.file().flush();
+        latestPoint = Optional.of(header.current());
+        var unsynced = new BitSet();
+        map.readMarks(
+                old,
+                (chunk, mark) -> {
+                    if (mark >= firstUnsynced) {
+                        unsynced.set((int) (chunk * old.chunkBytes() / header.chunkBytes()));
+                    }
+                });
+        return new ChunkSet(header.disk().size(), unsynced);
+    }
+
+    private static void eraseRegions(ChangeMapFormat map, Header header, int first)
+            throws IOException {
+        for (int region = first;
+                region * header.chunksPerRegion() < header.chunkCount();
+                region++) {
+            map.fillRegion(header, region, 0);
+        }
+    }
+
     private ChangePoint clear(ChangeMapFormat map, int generation) throws IOException {
         var header =
                 new Header(
@@ -181,9 +236,7 @@ public final class ChangeMap {
         // The old points must be gone before their marks are.
         map.writeHeader(header);
         map.file().flush();
-        for (int region = 0; region * header.chunksPerRegion() < header.chunkCount(); region++) {
-            map.fillRegion(header, region, 0);
-        }
+        eraseRegions(map, header, 0);
         // A running writer must not rely on marks that were just erased.
         return advance(map, COOLING_STEP);
     }
@@ -223,18 +276,15 @@ public final class ChangeMap {
         }
     }
 
-    /** Returns false only if this byte's chunk was not written since the disk was opened. */
-    public boolean mayHaveChangedSinceOpened(long offset) {
+    /**
+     * Returns the chunks that were written since the disk was opened, or those that {@link
+     * #forgetPoints} has kept. Returns empty if the map cannot tell.
+     */
+    public Optional<ChunkSet> recentChanges() {
         try {
-            return access(map -> {
-                var timelines = map.readHeader().timelines();
-                int lastClosed = timelines.size() > 1 ? timelines.get(1).generation() : 0;
-                return map.changesSince(
-                                new ChangePoint(timelines.getFirst().timeline(), lastClosed + 1))
-                        .contains(offset);
-            });
+            return Optional.of(access(map -> map.changesSince(map.readHeader().timelineStart())));
         } catch (IOException _) {
-            return true;
+            return Optional.empty();
         }
     }
 

@@ -44,6 +44,12 @@ public record ChangeMapFormat(BlockDevice file) {
             return timelines.getFirst();
         }
 
+        ChangePoint timelineStart() {
+            return new ChangePoint(
+                    current().timeline(),
+                    timelines.size() > 1 ? timelines.get(1).generation() + 1 : 1);
+        }
+
         public boolean hasTimelineOf(ChangePoint point) {
             return contains(new ChangePoint(point.timeline(), 0));
         }

@@ -402,7 +402,10 @@ public final class DiskCopyFiles {
         IntactDisks.write(
                 paths.directory(vm),
                 epoch,
-                new IntactDisks.Offer(disksStayingIntact(vm, disks, sizes), savesOverwritten));
+                new IntactDisks.Offer(
+                        disksStayingIntact(vm, disks, sizes),
+                        savesOverwritten,
+                        history.expectedCopy().wasEqual()));
         markers.writeMarker(
                 vm,
                 new Marker(

@@ -34,13 +34,16 @@ public final class IntactDisks {
     /** No disk can have this name, so Belay 0.4.0 ignores the line. */
     private static final String SAVE_OVERWRITTEN = "!save";
 
+    private static final String WAS_EQUAL = "!equal";
+
     /**
      * What a sync's target says about its old contents.
      *
      * @param savesOverwritten whether the primary must first save what it overwrites
+     * @param wasEqual whether only the guest's writes can explain a difference
      */
-    public record Offer(List<String> disks, boolean savesOverwritten) {
-        public static final Offer NONE = new Offer(List.of(), false);
+    public record Offer(List<String> disks, boolean savesOverwritten, boolean wasEqual) {
+        public static final Offer NONE = new Offer(List.of(), false, false);
     }
 
     private IntactDisks() {}
@@ -93,8 +96,9 @@ public final class IntactDisks {
             }
             var lines = parse(content.toByteArray());
             return new Offer(
-                    lines.stream().skip(1).filter(line -> !line.equals(SAVE_OVERWRITTEN)).toList(),
-                    lines.contains(SAVE_OVERWRITTEN));
+                    lines.stream().skip(1).filter(line -> !line.startsWith("!")).toList(),
+                    lines.contains(SAVE_OVERWRITTEN),
+                    lines.contains(WAS_EQUAL));
         } catch (NbdClient.UnknownExportException _) {
             return Offer.NONE;
         }
@@ -111,6 +115,9 @@ public final class IntactDisks {
     /** Replaces the list. Call this before the sync's marker is written. */
     static void write(Path directory, Epoch epoch, Offer offer) throws IOException {
         var lines = new ArrayList<>(offer.disks());
+        if (offer.wasEqual() && !lines.isEmpty()) {
+            lines.addFirst(WAS_EQUAL);
+        }
         if (offer.savesOverwritten()) {
             lines.addFirst(SAVE_OVERWRITTEN);
         }

@@ -60,7 +60,9 @@ public final class DiskResize {
         replica.copy().requireFilesInPlace();
         new DiskCopyFiles(settings).growDisks(grownSpec);
         for (var diskIndex : indexesToGrow) {
-            new DiskCopyPaths(settings).changeMap(oldSpec.name(), disks.get(diskIndex)).reset();
+            new DiskCopyPaths(settings)
+                    .changeMap(oldSpec.name(), disks.get(diskIndex))
+                    .forgetPoints();
         }
         indexesToGrow.forEach(diskIndex -> grow(grownSpec, diskIndex));
         replica.saveManifest(replica.manifest().withSpec(grownSpec));

@@ -24,6 +24,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
@@ -122,7 +123,34 @@ final class SyncGuard {
         }
         rewriteUnreadableSectors(differences.unreadable(), selector);
         if (needsComparison()) {
-            saveOverwritten(differences.chunks(), progress);
+            saveOverwritten(differences.chunks(), "", progress);
+        } else if (target.wasEqual()) {
+            saveUnexplained(differences.chunks(), progress);
+        }
+    }
+
+    /** Either drive may have changed these sectors, and the sync cannot wait for an operator. */
+    private void saveUnexplained(Map<Integer, ChunkSet> differing, SyncProgressTracker progress)
+            throws IOException {
+        var unexplained = new TreeMap<Integer, ChunkSet>();
+        ChangeTracker.mapsOf(settings, replica.spec())
+                .forEach((diskIndex, map) ->
+                        map.recentChanges()
+                                .ifPresent(written -> {
+                                    var chunks = chunksOf(differing, diskIndex);
+                                    chunks.andNot(written.toBitSet());
+                                    if (!chunks.isEmpty()) {
+                                        unexplained.put(
+                                                diskIndex,
+                                                new ChunkSet(written.diskSize(), chunks));
+                                    }
+                                }));
+        if (!unexplained.isEmpty()) {
+            saveOverwritten(
+                    unexplained,
+                    "The copies differed where the guest had not written. Belay cannot tell which drive is at fault, and kept the data in use on %s. "
+                            .formatted(replica.replicaId().server()),
+                    progress);
         }
     }
 
@@ -252,10 +280,13 @@ final class SyncGuard {
         return target.disks().contains(copies.diskName())
                 && piece.local().differences(piece.peer()).isEmpty()
                 && map != null
-                && !map.mayHaveChangedSinceOpened(piece.range().offset());
+                && map.recentChanges()
+                        .filter(written -> !written.contains(piece.range().offset()))
+                        .isPresent();
     }
 
-    private void saveOverwritten(Map<Integer, ChunkSet> chunksByDisk, SyncProgressTracker progress)
+    private void saveOverwritten(
+            Map<Integer, ChunkSet> chunksByDisk, String finding, SyncProgressTracker progress)
             throws IOException {
         var saved = new SavedSectors(settings, replica.replicaId(), peer.server());
         try {
@@ -268,7 +299,8 @@ final class SyncGuard {
             saved.discard();
             throw e;
         }
-        saved.describe().ifPresent(text -> replica.copy().reportIncident(peer.server(), text));
+        saved.describe()
+                .ifPresent(text -> replica.copy().reportIncident(peer.server(), finding + text));
         // A retry must not save everything again.
         IntactDisks.eraseOn(peerAddress);
     }

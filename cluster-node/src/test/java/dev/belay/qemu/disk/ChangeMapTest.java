@@ -149,4 +149,27 @@ class ChangeMapTest {
         }
         assertThat(detected).isGreaterThan(150);
     }
+
+    @ParameterizedTest
+    @ValueSource(longs = {4 * REGION_BYTES, 5 * REGION_BYTES + (1 << 20), 8L << 40})
+    void forgettingPointsKeepsWritesSinceSyncPoint(long newSize) throws IOException {
+        writeRegion(0);
+        var point = map.advance();
+        var _ =
+                map.access(file -> {
+                    file.writeSyncPoint(new SyncPoint(point, point));
+                    return point;
+                });
+        writeRegion(2);
+        resize(newSize);
+
+        map.forgetPoints();
+        // A failed growth is retried.
+        map.forgetPoints();
+
+        assertUnknown(point);
+        assertThat(map.recentChanges().orElseThrow().ranges())
+                .containsExactly(new DiskChecksums.Range(2 * REGION_BYTES, REGION_BYTES));
+        assertThat(regionsChangedSince(map.advance())).isZero();
+    }
 }

@@ -9,8 +9,6 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ExpectedCopy;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.DiskKind;
-import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.TestSettings;
@@ -35,16 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class CopyAdmissionTest {
     private static final VmName VM = new VmName("web");
-    private static final VmSpec SPEC =
-            VmSpec.of(VM, 64)
-                    .withDisks(
-                            List.of(
-                                    new DiskSpec(
-                                            "root",
-                                            DiskKind.MIRRORED,
-                                            Optional.empty(),
-                                            "raw",
-                                            1)));
+    private static final VmSpec SPEC = PreviousClusterDisksTest.SPEC;
 
     private final List<OpenCopy> opened = new ArrayList<>();
     private final List<CopyCheck> refusals = new ArrayList<>();
@@ -144,7 +133,7 @@ class CopyAdmissionTest {
 
     private static ExpectedCopy expecting(
             long counter, Optional<String> suspicion, boolean isChosen, boolean mustBeKept) {
-        return new ExpectedCopy(counter, suspicion, isChosen, mustBeKept, List.of());
+        return new ExpectedCopy(counter, suspicion, isChosen, mustBeKept, false, List.of());
     }
 
     private List<DiskFile> keptFiles() throws IOException {

@@ -34,10 +34,14 @@ final class CopyHealthTypes {
         registry.nested(1142, VmInput.CopiesCompared.class, since(5));
         registry.nested(1143, VmInput.CopyIncident.class, since(5));
         registry.nested(1148, ComparisonRequest.class, since(5));
+        registry.nested(1149, VmInput.ComparisonsDisabled.class, since(5));
         registry.persisted(1144, "vm.CopyChecked/1", VmEvent.CopyChecked.class, since(5));
         registry.persisted(1145, "vm.CopyKept/1", VmEvent.CopyKept.class, since(5));
         registry.persisted(1146, "vm.CopiesCompared/1", VmEvent.CopiesCompared.class, since(5));
         registry.persisted(
                 1147, "vm.CopyIncidentRecorded/1", VmEvent.CopyIncidentRecorded.class, since(5));
+        registry.persisted(
+                1150, "vm.ComparisonCanceled/1", VmEvent.ComparisonCanceled.class, since(5));
+        registry.persisted(1151, "vm.CopiesClosed/1", VmEvent.CopiesClosed.class, since(5));
     }
 }

@@ -797,17 +797,21 @@ class StoredTypesTest {
                         false);
         return Map.of(
                 "vm.CopyChecked/1",
-                        new VmEvent.CopyChecked(
-                                TIMESTAMP,
-                                PRIMARY_REPLICA_ID,
-                                17,
-                                new CopyCheck(5, CopyVerdict.DAMAGED, "disk 'data' is missing")),
-                "vm.CopyKept/1", new VmEvent.CopyKept(TIMESTAMP, BRAVO),
+                new VmEvent.CopyChecked(
+                        TIMESTAMP,
+                        PRIMARY_REPLICA_ID,
+                        17,
+                        new CopyCheck(5, CopyVerdict.DAMAGED, "disk 'data' is missing")),
+                "vm.CopyKept/1",
+                new VmEvent.CopyKept(TIMESTAMP, BRAVO),
+                "vm.CopiesClosed/1",
+                new VmEvent.CopiesClosed(TIMESTAMP),
+                "vm.ComparisonCanceled/1",
+                new VmEvent.ComparisonCanceled(TIMESTAMP),
                 "vm.CopiesCompared/1",
-                        new VmEvent.CopiesCompared(TIMESTAMP, ALPHA, BRAVO, comparison),
+                new VmEvent.CopiesCompared(TIMESTAMP, ALPHA, BRAVO, comparison),
                 "vm.CopyIncidentRecorded/1",
-                        new VmEvent.CopyIncidentRecorded(
-                                TIMESTAMP, 17, BRAVO, "The copy was set aside."));
+                new VmEvent.CopyIncidentRecorded(TIMESTAMP, 17, BRAVO, "The copy was set aside."));
     }
 
     private static Map<String, Object> replicationEventSamples() {

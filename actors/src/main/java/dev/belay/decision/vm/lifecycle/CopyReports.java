@@ -27,6 +27,11 @@ final class CopyReports {
             case VmInput.CopyChecked checked -> onChecked(builder, checked);
             case VmInput.CopyMustBeKept keep -> onMustBeKept(builder, keep);
             case VmInput.CopiesCompared compared -> onCompared(state, builder, compared);
+            case VmInput.ComparisonsDisabled _ ->
+                    state.vm().copyHealth().resumeAt().isEmpty()
+                            ? VmDecisionBuilder.ignored("no comparison is unfinished")
+                            : builder.addEvent(new VmEvent.ComparisonCanceled(context.at()))
+                                    .build();
             case VmInput.CopyIncident(var id, var server, var description) ->
                     state.vm().copyHealth().incidents().stream().anyMatch(known -> known.id() == id)
                             ? VmDecisionBuilder.ignored("the incident is already recorded")
@@ -35,6 +40,17 @@ final class CopyReports {
                                                     context.at(), id, server, description))
                                     .build();
         };
+    }
+
+    /** Call this before the mirror ends. Only a guest that shut down has no write in flight. */
+    static void onGuestEnded(VmDecisionBuilder builder, boolean hasShutDown) {
+        var vm = builder.vm();
+        if (hasShutDown
+                && vm.mirror().isPresent()
+                && vm.diskLender().isEmpty()
+                && vm.copyHealth().trackedSince().isPresent()) {
+            builder.addEvent(new VmEvent.CopiesClosed(builder.at()));
+        }
     }
 
     private static Decision<VmEvent, VmAction> onChecked(

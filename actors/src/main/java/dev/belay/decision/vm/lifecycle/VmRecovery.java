@@ -167,6 +167,7 @@ public final class VmRecovery {
                         replicaId,
                         describeExit(cause, detail),
                         isFailure(cause, builder.vm().shouldRun())));
+        CopyReports.onGuestEnded(builder, cause == Cause.POWERED_OFF);
         endMirror(builder, replicaId, "the VM has stopped");
         if (builder.vm().desired() == DesiredState.STOPPED || builder.vm().deleting()) {
             return VmPlacement.finishStop(
@@ -210,7 +211,11 @@ public final class VmRecovery {
     }
 
     static VmDecisionBuilder onStopped(
-            VmDecisionBuilder builder, Stopping stopping, String detail, boolean neverRan) {
+            VmDecisionBuilder builder,
+            Stopping stopping,
+            Cause cause,
+            String detail,
+            boolean neverRan) {
         var replicaId = stopping.replicaId();
         boolean shouldStayStopped =
                 stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
@@ -226,6 +231,10 @@ public final class VmRecovery {
                                 detail,
                                 !shouldStayStopped && !isPlannedRestart,
                                 neverRan));
+        // A server reports a problem first if the guest ignored the request and had to be killed.
+        boolean obeyedRequest =
+                cause == Cause.STOPPED && !stopping.kill() && stopping.vm().problem().isEmpty();
+        CopyReports.onGuestEnded(builder, obeyedRequest || cause == Cause.POWERED_OFF);
         endMirror(builder, replicaId, "the VM has stopped");
         if (shouldStayStopped) {
             return VmPlacement.finishStop(

@@ -307,15 +307,23 @@ public final class VmStateMachine {
     private static Decision<VmEvent, VmAction> whenStopping(
             Stopping state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaGone(var replicaId, _, var detail)
+            case VmInput.ReplicaGone(var replicaId, var cause, var detail)
                     when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onStopped(
-                                    new VmDecisionBuilder(context, state), state, detail, false)
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    cause,
+                                    detail,
+                                    false)
                             .build();
             case VmInput.ReplicaStartFailed(var replicaId, var reason, _, var neverRan)
                     when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onStopped(
-                                    new VmDecisionBuilder(context, state), state, reason, neverRan)
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    VmInput.Cause.DIED,
+                                    reason,
+                                    neverRan)
                             .build();
             default -> VmRecovery.handleServerLoss(state, state.replicaId(), context, input);
         };

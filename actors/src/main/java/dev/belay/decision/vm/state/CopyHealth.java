@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -23,6 +24,7 @@ import java.util.stream.Stream;
  * @param copies each server's latest report
  * @param chosen the server whose copy an operator has accepted as it is, until the VM has started
  * @param kept the servers whose copies may be better than the one in use
+ * @param equal the servers whose copies are equal, except for what the running or next guest writes
  * @param trackedSince when the first report arrived
  * @param comparedAt when a comparison last reached the end of the disks
  * @param resumeAt where the unfinished comparison goes on
@@ -33,6 +35,7 @@ public record CopyHealth(
         List<Copy> copies,
         Optional<ServerName> chosen,
         List<ServerName> kept,
+        List<ServerName> equal,
         Optional<Instant> trackedSince,
         Optional<Instant> comparedAt,
         Optional<DiskPosition> resumeAt,
@@ -43,6 +46,7 @@ public record CopyHealth(
             new CopyHealth(
                     List.of(),
                     Optional.empty(),
+                    List.of(),
                     List.of(),
                     Optional.empty(),
                     Optional.empty(),
@@ -55,6 +59,7 @@ public record CopyHealth(
     public CopyHealth {
         copies = List.copyOf(copies);
         kept = List.copyOf(kept);
+        equal = List.copyOf(equal);
         incidents = List.copyOf(incidents);
     }
 
@@ -130,6 +135,7 @@ public record CopyHealth(
                 Optional.of(check.reason()).filter(_ -> check.verdict() == CopyVerdict.SUSPECT),
                 chosen.equals(Optional.of(server)),
                 kept.contains(server),
+                equal.contains(server),
                 dispute.filter(open -> open.servers().contains(server))
                         .map(Dispute::ranges)
                         .orElse(List.of()));
@@ -162,8 +168,17 @@ public record CopyHealth(
 
     CopyHealth afterSync(ServerName target) {
         return with().kept(kept.stream().filter(server -> !server.equals(target)).toList())
+                .equal(List.of())
                 .dispute(Optional.empty())
                 .build();
+    }
+
+    /** Changes nothing before the first report, because an earlier release must store the state. */
+    CopyHealth afterOrderlySplit(Set<ServerName> servers) {
+        return trackedSince.isEmpty()
+                ? this
+                : withEqual(
+                        servers.stream().sorted(Comparator.comparing(ServerName::value)).toList());
     }
 
     CopyHealth afterComparison(Instant at, List<ServerName> servers, CopyComparison result) {

@@ -29,6 +29,13 @@ final class CopyHealthEvents {
                     health.afterSync(solo.winner().server());
             case VmEvent.OutdatedCopyChosen(_, var server, _, var acceptsAsIs) ->
                     health.afterChoice(server, acceptsAsIs);
+            case VmEvent.ComparisonCanceled _ -> health.withResumeAt(Optional.empty());
+            case VmEvent.CopiesClosed _, VmEvent.LocalDisksOutdated _ ->
+                    health.afterOrderlySplit(before.vm().upToDateServers());
+            case VmEvent.DiskGrowthBegan _ when ReplicaIds.syncedPair(before).isPresent() ->
+                    health.afterOrderlySplit(before.vm().upToDateServers());
+            // Writes may have been in flight, and the next guest's map does not show this one's.
+            case VmEvent.ReplicaEnded _, VmEvent.LossProved _ -> health.withEqual(List.of());
             case VmEvent.VmReverted _ -> health.withoutCopies();
             case VmEvent.VmStarted _ -> health.withChosen(Optional.empty());
             default -> health;

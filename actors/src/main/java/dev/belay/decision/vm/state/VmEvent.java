@@ -107,6 +107,12 @@ public sealed interface VmEvent extends JournalEvent {
     /** The next sync to this server sets its copy aside first (safety rule 47). */
     record CopyKept(Instant at, ServerName server) implements VmEvent {}
 
+    /** The guest has shut down with its mirror in sync, so both copies hold the same data. */
+    record CopiesClosed(Instant at) implements VmEvent {}
+
+    /** An unfinished scheduled comparison will not be resumed. */
+    record ComparisonCanceled(Instant at) implements VmEvent {}
+
     record CopiesCompared(Instant at, ServerName primary, ServerName peer, CopyComparison result)
             implements VmEvent {}
 

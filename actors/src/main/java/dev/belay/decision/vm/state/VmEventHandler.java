@@ -169,6 +169,8 @@ public final class VmEventHandler {
                     new Waiting(OutdatedCopyChoice.apply(vm, chosen), List.of());
             case VmEvent.CopyChecked _,
                     VmEvent.CopyKept _,
+                    VmEvent.CopiesClosed _,
+                    VmEvent.ComparisonCanceled _,
                     VmEvent.CopiesCompared _,
                     VmEvent.CopyIncidentRecorded _ ->
                     state;

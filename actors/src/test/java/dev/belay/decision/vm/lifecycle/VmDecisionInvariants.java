@@ -229,6 +229,8 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.CopyChecked _,
                         VmEvent.CopyKept _,
+                        VmEvent.CopiesClosed _,
+                        VmEvent.ComparisonCanceled _,
                         VmEvent.CopiesCompared _,
                         VmEvent.CopyIncidentRecorded _ -> {
                     assertThat(upToDateServers(state))

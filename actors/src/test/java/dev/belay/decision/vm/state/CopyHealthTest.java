@@ -1,9 +1,11 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.model.spec.GuestProblem;
 import static dev.belay.decision.CopySamples.MIRRORED;
 import static dev.belay.decision.CopySamples.RANGE;
 import static dev.belay.decision.CopySamples.STOPPED;
 import static dev.belay.decision.CopySamples.afterEvents;
+import static dev.belay.decision.CopySamples.afterInputs;
 import static dev.belay.decision.CopySamples.check;
 import static dev.belay.decision.CopySamples.difference;
 import static dev.belay.decision.CopySamples.withDispute;
@@ -25,10 +27,13 @@ import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.DiskPosition;
 import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmInput;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class CopyHealthTest {
     private static final List<ServerName> SERVERS = List.of(ALPHA, BETA);
@@ -57,7 +62,8 @@ class CopyHealthTest {
                                 new CopyCheck(0, CopyVerdict.SUSPECT, "edited"));
 
         assertThat(health.expectedOn(ALPHA))
-                .isEqualTo(new ExpectedCopy(9, Optional.of("edited"), false, false, List.of()));
+                .isEqualTo(
+                        new ExpectedCopy(9, Optional.of("edited"), false, false, false, List.of()));
         assertThat(health.expectedOn(BETA)).isEqualTo(ExpectedCopy.UNKNOWN);
     }
 
@@ -142,7 +148,7 @@ class CopyHealthTest {
                         .keeping(BETA);
 
         assertThat(health.afterChoice(ALPHA, true).expectedOn(ALPHA))
-                .isEqualTo(new ExpectedCopy(5, Optional.empty(), true, false, List.of()));
+                .isEqualTo(new ExpectedCopy(5, Optional.empty(), true, false, false, List.of()));
         assertThat(health.afterChoice(ALPHA, false).expectedOn(ALPHA))
                 .isEqualTo(health.expectedOn(ALPHA));
         assertThat(health.afterChoice(ALPHA, true).expectedOn(BETA))
@@ -174,5 +180,65 @@ class CopyHealthTest {
                     .extracting(CopyHealth.Incident::isAcknowledged)
                     .containsOnly(isAllClear);
         }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"DIED", "LEASE", "POWERED_OFF"})
+void copiesCountAsEqualOnlyAfterGuestHasShutDown(VmInput.Cause cause) {
+        var stop = new VmInput.Stop(false);
+        var exit = new VmInput.ReplicaGone(ALPHA_REPLICA, cause, "detail");
+        var tracked = withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND);
+
+        for (var state : List.of(afterInputs(tracked, stop, exit), afterInputs(tracked, exit))) {
+            assertThat(state.vm().copyHealth().expectedOn(BETA).wasEqual())
+                    .isEqualTo(cause == VmInput.Cause.POWERED_OFF);
+            assertThat(state.vm().copyHealth().expectedOn(GAMMA).wasEqual()).isFalse();
+        }
+        assertThat(afterInputs(MIRRORED, stop, exit).vm().copyHealth())
+                .isEqualTo(CopyHealth.UNKNOWN);
+    }
+
+    @Test
+void copiesCountAsEqualAfterStopUnlessGuestWasKilled() {
+  var stop = new VmInput.Stop(false);
+  var timeout = new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(GuestProblem.of("it ignored the power button")));
+  var exit = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.STOPPED, "detail");
+  var tracked = withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND);
+
+  assertThat(afterInputs(tracked, stop, exit).vm().copyHealth().equal()).isEqualTo(SERVERS);
+  assertThat(afterInputs(tracked, stop, timeout, exit).vm().copyHealth().equal()).isEmpty();
+  assertThat(afterInputs(tracked, new VmInput.Stop(true), exit).vm().copyHealth().equal()).isEmpty();
+}
+
+@Test
+    void equalityEndsWithTheGuestOrTheNextSync() {
+        var growing =
+                afterEvents(
+                        withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND),
+                        new VmEvent.DiskGrowthBegan(NOW));
+
+        assertThat(growing.vm().copyHealth().equal()).isEqualTo(SERVERS);
+        assertThat(growing.vm().copyHealth().afterSync(GAMMA).equal()).isEmpty();
+        assertThat(
+                        CopyHealthEvents.apply(
+                                        growing,
+                                        new VmEvent.ReplicaEnded(
+                                                NOW, ALPHA_REPLICA, "crashed", true))
+                                .equal())
+                .isEmpty();
+    }
+
+    @Test
+    void canceledComparisonDoesNotCountAsComplete() {
+        var comparing =
+                afterEvents(
+                        MIRRORED,
+                        new VmEvent.CopiesCompared(
+                                NOW, ALPHA, BETA, noDifference(0, Optional.of(4096L), false)));
+
+        var health = afterInputs(comparing, new VmInput.ComparisonsDisabled()).vm().copyHealth();
+
+        assertThat(health.resumeAt()).isEmpty();
+        assertThat(health.comparedAt()).isEmpty();
     }
 }
