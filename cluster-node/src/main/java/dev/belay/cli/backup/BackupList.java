@@ -4,9 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import dev.belay.os.Tool;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -79,22 +82,41 @@ public record BackupList(Session session) {
     /** Removes the listed backups and snapshots that are damaged, and prints which. */
     public void removeDamaged(List<ObjectNode> backups) throws InterruptedException {
         var removed = ApiClient.MAPPER.createArrayNode();
-        for (var row : backups) {
-            // Servers that see different problems list the same directory in several rows.
-            var directory = directoryOrName(row);
-            if (isStoredOnAnyServer(row)
-                    && row.hasNonNull("problem")
-                    && filterByNameOrDirectory(backups, directory).stream()
-                            .allMatch(other -> other.hasNonNull("problem"))
-                    && !removed.findValuesAsText("folder").contains(directory)) {
-                removed.add(remove(row).body());
-                session.report("Removed " + directory);
-            }
+        for (var row : selectDamaged(backups)) {
+            removed.add(remove(row).body());
+            session.report("Removed " + directoryOrName(row));
         }
         session.println(
                 session.isJsonOutput()
                         ? removed.toString()
                         : "Removed %d damaged backup(s).".formatted(removed.size()));
+    }
+
+    /**
+     * Returns one row for each damaged backup. Throws if its VM has no other, because most of a
+     * damaged backup's data can still be salvaged.
+     */
+    static List<ObjectNode> selectDamaged(List<ObjectNode> backups) {
+        var stored = backups.stream().filter(BackupList::isStoredOnAnyServer).toList();
+        var intact = stored.stream().filter(row -> !row.hasNonNull("problem")).toList();
+        // Servers that see different problems list the same directory in several rows.
+        var damagedByDirectory = new LinkedHashMap<String, ObjectNode>();
+        stored.forEach(row -> damagedByDirectory.putIfAbsent(directoryOrName(row), row));
+        intact.forEach(row -> damagedByDirectory.remove(directoryOrName(row)));
+        for (var row : damagedByDirectory.values()) {
+            if (intact.stream().noneMatch(other -> other.path("vmId").equals(row.path("vmId")))) {
+                var vm = row.path("vm").asText();
+                throw new CliException(
+                        "No intact backup of %s would be left, and the damaged ones may still hold most of its data. Nothing was changed."
+                                .formatted(vm),
+                        "Back up the VM first, or remove them one by one: belay vm snapshots %s%s --remove %s"
+                                .formatted(
+                                        vm,
+                                        row.has("deleted") ? " --deleted" : "",
+                                        Tool.shellQuote(directoryOrName(row))));
+            }
+        }
+        return List.copyOf(damagedByDirectory.values());
     }
 
     /**
