@@ -23,8 +23,8 @@ public interface BackupStore {
     CompletionStage<DataChannel> verify(String directory);
 
     /**
-     * Slowly verifies the backups that are due, and marks the damaged ones. Fails at once if this
-     * server has no backup of the series. The returned channel reports progress.
+     * Slowly verifies the backups that are due, and marks the damaged ones. The returned channel
+     * reports progress. Its result names no directory if this server has no backup of the series.
      */
     CompletionStage<DataChannel> verifyDue(VerificationRequest request);
 

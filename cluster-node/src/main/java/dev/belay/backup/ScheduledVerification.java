@@ -27,6 +27,8 @@ import java.util.function.LongConsumer;
  * when its files last matched their checksums. An interrupted verification therefore repeats at
  * most one backup, and servers that share the storage do not repeat each other's work. All methods
  * block.
+ *
+ * @param backups includes those of the VM whose series is unknown, because the manifest is damaged
  */
 record ScheduledVerification(VerificationRequest request, List<BackupDirectory> backups) {
     /** About half of a gigabit link, which leaves the rest to backups and guests. */
@@ -35,28 +37,31 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
     /** A later time comes from a wrong clock, and must not postpone the verification. */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
-    /** Throws if this server has no backup of the series. */
     static ScheduledVerification of(VerificationRequest request) throws IOException {
+        var target = Path.of(request.target());
+        if (Files.notExists(target)) {
+            return new ScheduledVerification(request, List.of());
+        }
         var backups =
-                BackupDirectory.listIn(Path.of(request.target())).stream()
+                BackupDirectory.listIn(target).stream()
                         .filter(backup ->
                                 backup.name().startsWith(request.vm() + "-")
-                                        && !backup.isUnfinished())
-                        .filter(backup ->
-                                backup.origin()
-                                                .filter(origin ->
-                                                        origin.clusterId()
-                                                                        .equals(request.clusterId())
-                                                                && origin.series()
-                                                                        .equals(request.series()))
-                                                .isPresent()
+                                        && !backup.isUnfinished()
                                         && backup.vmName().equals(request.vm().value()))
+                        .filter(backup -> isInSeries(backup, request) || hasDamagedManifest(backup))
                         .toList();
-        if (backups.isEmpty()) {
-            throw new IOException(
-                    "%s has no backup of %s".formatted(request.target(), request.vm()));
-        }
         return new ScheduledVerification(request, backups);
+    }
+
+    private static boolean isInSeries(BackupDirectory backup, VerificationRequest request) {
+        return backup.origin()
+                .filter(origin -> origin.clusterId().equals(request.clusterId()))
+                .filter(origin -> origin.series().equals(request.series()))
+                .isPresent();
+    }
+
+    private static boolean hasDamagedManifest(BackupDirectory backup) {
+        return backup.manifest().isEmpty() && backup.hasManifestFile();
     }
 
     /** Reads on another thread, so that a hung mount ends the job. */
@@ -66,9 +71,10 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
             var failure =
                     verification.await(progress ->
                             job.reportBytes(progress.doneBytes(), progress.totalBytes()));
+            var directory = backups.isEmpty() ? "" : request.target();
             job.send(
                     failure.map(ProgressLine::failed)
-                            .orElse(ProgressLine.succeeded(Map.of("folder", request.target()))));
+                            .orElse(ProgressLine.succeeded(Map.of("folder", directory))));
         }
     }
 
@@ -89,6 +95,13 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
                     && Files.exists(backup.path())
                     && new KnownDamage().find(backup).isEmpty()) {
                 problems.add("%s: %s".formatted(backup.name(), problem.get()));
+            }
+        }
+        for (var backup : backups) {
+            if (hasDamagedManifest(backup)) {
+                problems.add(
+                        "%s is unreadable or invalid. Repair it, or delete its directory"
+                                .formatted(manifestOf(backup)));
             }
         }
         return problems.stream().findFirst();
@@ -120,6 +133,7 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
         var verifiedAt = Instant.ofEpochMilli(manifestOf(backup).toFile().lastModified());
         return (!verifiedAt.plus(Duration.ofDays(request.intervalDays())).isAfter(now)
                         || verifiedAt.isAfter(now.plus(MAX_CLOCK_SKEW)))
+                && backup.manifest().isPresent()
                 && backup.checksums().entrySet().stream()
                         .noneMatch(file ->
                                 DamageMarker.isSet(file.getKey())

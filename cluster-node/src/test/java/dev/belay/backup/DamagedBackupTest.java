@@ -2,6 +2,7 @@ package dev.belay.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.job.ProgressLine;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ListedBackup;
@@ -10,6 +11,7 @@ import dev.belay.model.VmName;
 import dev.belay.os.TimeMark;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -252,6 +254,39 @@ class DamagedBackupTest {
         assertThat(listedAsDamaged()).containsExactly("web-2");
         assertThat(verifyAfter(60)).isZero();
         assertThat(verifyAfter(62)).isPositive();
+    }
+
+    @Test
+    void scheduledVerificationNamesDirectoryOnlyIfItHasBackups() throws IOException {
+        for (var directory : List.of(target, target.resolve("missing"))) {
+            var result = verifyDue(directory);
+            assertThat(result.done()).isTrue();
+            assertThat(result.backupDirectory()).isEmpty();
+        }
+        save(1, FULL, 0);
+        assertThat(verifyDue(target).backupDirectory()).isEqualTo(target.toString());
+    }
+
+    @Test
+    void scheduledVerificationFailsIfManifestIsDamaged() throws IOException {
+        save(1, FULL, 0);
+        save(2, FULL, 0);
+        Files.writeString(backup(2).path().resolve(BackupDirectory.MANIFEST_FILE), "{");
+
+        assertThat(verifyDue(target).error()).get().asString().contains("web-2/backup.json");
+    }
+
+    /** Returns the last line that a server sends to the job. */
+    private static ProgressLine verifyDue(Path directory) throws IOException {
+        var request =
+                new VerificationRequest("a", new VmName("web"), "manual", directory.toString(), 30);
+        var lastLine = "";
+        try (var job = new LocalBackupStore().verifyDue(request).toCompletableFuture().join()) {
+            for (var line = job.read(); line.length > 0; line = job.read()) {
+                lastLine = new String(line, StandardCharsets.UTF_8);
+            }
+        }
+        return ProgressLine.parse(lastLine);
     }
 
     /** Returns the number of bytes read. */

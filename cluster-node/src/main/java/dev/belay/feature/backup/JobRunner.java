@@ -25,7 +25,9 @@ import dev.belay.os.Await;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Clock;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -178,7 +180,7 @@ final class JobRunner {
                 .awaitResult(reply);
     }
 
-    /** Uses every server that has backups of the VM, because the target may not be shared. */
+    /** Uses every server that is up, because the target may not be shared. */
     private Optional<BackupAttempt> verify(DueWork work, Instant startedAt)
             throws InterruptedException {
         var job = work.results().job();
@@ -190,7 +192,7 @@ final class JobRunner {
                         job.options().series(),
                         work.target().directory(),
                         job.verifyEveryDays());
-        var result = Optional.<BackupAttempt>empty();
+        var attempts = new ArrayList<BackupAttempt>();
         for (var server : node.servers().reachableServers()) {
             var reply =
                     start(
@@ -198,24 +200,33 @@ final class JobRunner {
                             "Verification of the backups of " + vm,
                             vm,
                             replyTo -> new ServerQueryHandler.VerifyDueBackups(request, replyTo));
-            if (reply instanceof Reply.Done<?>) {
-                var attempt = await(work, startedAt, CompletableFuture.completedFuture(reply));
-                if (attempt.isEmpty()) {
-                    return attempt;
-                }
-                // The first failure is reported, but the other servers may have backups of their
-                // own.
-                result = result.filter(earlier -> earlier.directory().isEmpty()).or(() -> attempt);
+            var attempt = await(work, startedAt, CompletableFuture.completedFuture(reply));
+            if (attempt.isEmpty()) {
+                return attempt;
             }
+            attempts.add(
+                    reply instanceof Reply.Done<?>
+                            ? attempt.get()
+                            : failure(
+                                    startedAt,
+                                    "On %s: %s".formatted(server, attempt.get().detail())));
         }
-        return result.or(() ->
-                Optional.of(
-                        new BackupAttempt(
-                                startedAt,
-                                Instant.now(),
-                                Optional.empty(),
-                                "No server that is up can read its backups in "
-                                        + request.target())));
+        var noBackups = "No server that is up can read its backups in " + request.target();
+        return Optional.of(combine(attempts).orElseGet(() -> failure(startedAt, noBackups)));
+    }
+
+    /**
+     * Returns the result of a verification on several servers, or empty if none has a backup. Any
+     * failure counts, because that server may have backups that no other has.
+     */
+    static Optional<BackupAttempt> combine(List<BackupAttempt> attempts) {
+        return attempts.stream()
+                .filter(attempt -> !attempt.directory().equals(Optional.of("")))
+                .reduce((earlier, later) -> earlier.directory().isEmpty() ? earlier : later);
+    }
+
+    private static BackupAttempt failure(Instant startedAt, String reason) {
+        return new BackupAttempt(startedAt, Instant.now(), Optional.empty(), reason);
     }
 
     /** Uses the first server that has the backup. */
