@@ -278,11 +278,19 @@ public record BackupDirectory(Path path) {
         return manifest()
                 .map(BackupManifest::vm)
                 .or(() -> specification().map(spec -> spec.path("name").asText()))
-                .or(() ->
-                        Optional.of(BACKUP_NAME.matcher(name()))
-                                .filter(Matcher::matches)
-                                .map(matcher -> matcher.group(1)))
+                .or(this::vmNameInPath)
                 .orElse("");
+    }
+
+    private Optional<String> vmNameInPath() {
+        return Optional.of(BACKUP_NAME.matcher(name()))
+                .filter(Matcher::matches)
+                .map(matcher -> matcher.group(1));
+    }
+
+    /** The operator chooses a backup by its directory's name, and does not see its content. */
+    public boolean isNamedAfterOtherVmThan(String vm) {
+        return !vmNameInPath().orElse(vm).equals(vm);
     }
 
     /**

@@ -311,6 +311,25 @@ class CliTest {
     }
 
     @Test
+    void backupCannotChooseWhichVmIsReplaced() throws IOException {
+        var backups = new TestBackups(directory);
+        for (var name : List.of("db-20261223-031500", "edited")) {
+            backups.saveAndPrune(name, TestBackups.context("a", "1", "daily"), 0);
+        }
+        var spec = directory.resolve("edited/vm.json");
+        Files.writeString(spec, Files.readString(spec).replace("\"web\"", "\"db\""));
+        TestBackups.updateChecksum(spec);
+        belay("vm create -f " + specFile);
+        var restore = "vm restore --replace " + directory;
+
+        assertThat(belay(restore + "/edited")).isEqualTo(1);
+        assertThat(err()).contains("another VM than 'web'");
+        assertThat(belay(restore + "/db-20261223-031500")).isEqualTo(1);
+        assertThat(err()).contains("would replace the VM 'web'", "--as web");
+        assertThat(belay(restore + "/db-20261223-031500 --as web")).isZero();
+    }
+
+    @Test
     void keepsVmWhenBackupCannotBeRestored() throws IOException {
         Files.writeString(
                 directory.resolve("vm.json"),

@@ -106,6 +106,15 @@ final class VmRestoreCommand extends VmSubcommand {
             throw nameTakenError(name);
         }
         if (existingVm.isPresent()) {
+            if (newName.isEmpty()
+                    && editedSpecFile.isEmpty()
+                    && backup.isNamedAfterOtherVmThan(name)) {
+                throw new CliException(
+                        "%s would replace the VM '%s', but is not named after it. Nothing was changed."
+                                .formatted(backup.name(), name),
+                        "The backup was renamed or edited. If that is the right VM, add --as "
+                                + name);
+            }
             if (existingVm.get().body().has("adopted")) {
                 throw new CliException(
                         "Replacing '%s' would remove it from libvirt and change its hardware."
@@ -124,6 +133,12 @@ final class VmRestoreCommand extends VmSubcommand {
             throws IOException, InterruptedException {
         verifyBackup(session, backup);
         var savedSpec = buildSpec(session, backup);
+        if (vmExists && !savedSpec.path("name").asText().equals(name)) {
+            throw new CliException(
+                    "The backup's vm.json describes another VM than '%s'. Nothing was changed."
+                            .formatted(name),
+                    "The backup was edited. Choose another one.");
+        }
         checkServerFiles(session, savedSpec, backup.vmName());
         var spec = writeSharedDisks(session, savedSpec, backup.vmName());
         var apiPath = "/vms?start=" + !noStart;
