@@ -85,8 +85,9 @@ class BackupJobTest {
         try (var lab = startLab("empty")) {
             var cluster = new ClusterDriver(lab);
             cluster.belay(
-                    "vm restore %s --wait"
+                    "vm restore %s --no-start"
                             .formatted(BackupDirectory.listIn(fetched).getLast().path()));
+            cluster.belay("vm start web --wait");
             assertThat(
                             ChecksummedVm.checksumOf(
                                     lab.disksDirectory(cluster.serverOf("web"))

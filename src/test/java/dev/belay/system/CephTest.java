@@ -244,7 +244,8 @@ class CephTest {
                             .findFirst()
                             .orElseThrow();
         }
-        cluster.belay("vm restore " + backup + " --storage rbd:vms");
+        cluster.belay("vm restore " + backup + " --storage rbd:vms --no-start");
+        cluster.belay("vm start db");
         cluster.awaitReachable(guest);
         assertThat(diskPath("db")).startsWith("rbd:vms/db-disk0-");
         assertThat(guest.diskLineCount()).isEqualTo(2);

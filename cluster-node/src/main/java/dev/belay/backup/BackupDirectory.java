@@ -234,20 +234,52 @@ public record BackupDirectory(Path path) {
                                 ::formatted);
     }
 
-    /** Returns whether one of those files exists here, and not every user may read it. */
-    public static boolean namesPrivateServerFile(ObjectNode spec, Predicate<String> isKnown) {
+    /**
+     * Returns whether one of those files may give the guest private data. A file on the backup
+     * storage may, because it can name any other as its backing file, or become a link to it.
+     */
+    public boolean namesPrivateServerFile(ObjectNode spec, Predicate<String> isKnown)
+            throws IOException {
+        var storage = storageRoot();
         return serverFiles(spec)
                 .filter(isKnown.negate())
-                .anyMatch(file -> {
-                    try {
-                        return !Files.getPosixFilePermissions(Path.of(file))
-                                .contains(PosixFilePermission.OTHERS_READ);
-                    } catch (AccessDeniedException _) {
-                        return true;
-                    } catch (IOException | InvalidPathException _) {
-                        return false;
-                    }
-                });
+                .anyMatch(file -> !file.startsWith("/") || mayBePrivate(file, storage));
+    }
+
+    /** Returns the storage's mount point, or the target directory on the root file system. */
+    private Path storageRoot() throws IOException {
+        var target = path.resolve("..").toRealPath();
+        var device = Files.getAttribute(target, "unix:dev");
+        var root = target;
+        for (var parent = target.getParent(); parent != null; parent = parent.getParent()) {
+            if (!Files.getAttribute(parent, "unix:dev").equals(device)) {
+                return root;
+            }
+            root = parent;
+        }
+        return target;
+    }
+
+    private static boolean mayBePrivate(String file, Path storage) {
+        try {
+            for (var part = Path.of(file); part != null; part = part.getParent()) {
+                if (BackupSeries.realPath(part).startsWith(storage)) {
+                    return true;
+                }
+            }
+            var permission = PosixFilePermission.OTHERS_READ;
+            for (var part = Path.of(file).toRealPath(); part != null; part = part.getParent()) {
+                if (!Files.getPosixFilePermissions(part).contains(permission)) {
+                    return true;
+                }
+                permission = PosixFilePermission.OTHERS_EXECUTE;
+            }
+            return false;
+        } catch (AccessDeniedException _) {
+            return true;
+        } catch (IOException | InvalidPathException _) {
+            return false;
+        }
     }
 
     private static Stream<String> serverFiles(ObjectNode spec) {

@@ -12,22 +12,61 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A backup's settings can name files of the server (safety rule 50). */
 class ServerFilesTest {
+    private final Path directory;
+    private final Path target;
+    private final BackupDirectory backup;
+
+    ServerFilesTest(@TempDir Path directory) throws IOException {
+        this.directory = directory;
+        target = directory.resolve("backups");
+        backup = new BackupDirectory(Files.createDirectories(target.resolve("web-1")));
+        setPermissions(directory, "rwxr-xr-x");
+        setPermissions(target, "rwxr-xr-x");
+    }
+
+    private static void setPermissions(Path file, String permissions) throws IOException {
+        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(permissions));
+    }
+
+    private boolean isPrivate(String file) throws IOException {
+        return backup.namesPrivateServerFile(
+                JsonNodeFactory.instance.objectNode().put("initrd", file), _ -> false);
+    }
+
     @Test
-    void findsPrivateFileThatOriginalVmDoesNotUse(@TempDir Path dir) throws IOException {
-        var file = dir.resolve("secret");
+    void findsPrivateFileThatOriginalVmDoesNotUse() throws IOException {
+        var file = Files.createFile(directory.resolve("secret"));
+        setPermissions(file, "rw-r-----");
         var spec = JsonNodeFactory.instance.objectNode().put("initrd", file.toString());
+
         assertThat(BackupDirectory.serverFilesWarning(spec, _ -> false).orElseThrow())
                 .endsWith(file.toString());
-        assertThat(BackupDirectory.namesPrivateServerFile(spec, _ -> false))
-                .as("missing")
-                .isFalse();
+        assertThat(backup.namesPrivateServerFile(spec, _ -> false)).isTrue();
+        assertThat(backup.namesPrivateServerFile(spec, file.toString()::equals)).isFalse();
+    }
 
-        Files.setPosixFilePermissions(
-                Files.createFile(file), PosixFilePermissions.fromString("rw-r--r--"));
-        assertThat(BackupDirectory.namesPrivateServerFile(spec, _ -> false)).isFalse();
+    /** The temporary directory may be a mount, which counts as the backup storage as a whole. */
+    @Test
+    void publicAndMissingFilesAreNotPrivate() throws IOException {
+        assertThat(isPrivate("/bin/sh")).isFalse();
+        assertThat(isPrivate("/missing/file")).isFalse();
+    }
 
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r-----"));
-        assertThat(BackupDirectory.namesPrivateServerFile(spec, _ -> false)).isTrue();
-        assertThat(BackupDirectory.namesPrivateServerFile(spec, file.toString()::equals)).isFalse();
+    @Test
+    void readableFileInPrivateDirectoryIsPrivate() throws IOException {
+        var file = Files.createFile(directory.resolve("secret"));
+        setPermissions(file, "rw-r--r--");
+        setPermissions(directory, "rwx------");
+
+        assertThat(isPrivate(file.toString())).isTrue();
+    }
+
+    @Test
+    void anythingOnBackupStorageOrCephMayBePrivate() throws IOException {
+        var link = Files.createSymbolicLink(target.resolve("link"), Path.of("/bin/sh"));
+
+        assertThat(isPrivate(link.toString())).isTrue();
+        assertThat(isPrivate(target + "/created-later")).isTrue();
+        assertThat(isPrivate("rbd:vms/db")).isTrue();
     }
 }

@@ -330,6 +330,20 @@ class CliTest {
     }
 
     @Test
+    void restoreDoesNotStartVmWithUnsavedDiskOnBackupStorage() throws IOException {
+        Files.writeString(
+                directory.resolve("vm.json"),
+                """
+                {"name": "web", "memoryMiB": 64, "disks": [{"name": "os", "kind": "EPHEMERAL", "path": "%s/os.qcow2"}]}
+                """
+                        .formatted(directory));
+
+        assertThat(belay("vm restore " + directory)).isEqualTo(1);
+        assertThat(err()).contains("os.qcow2", "--no-start");
+        assertThat(node.cluster.vms()).isEmpty();
+    }
+
+    @Test
     void keepsVmWhenBackupCannotBeRestored() throws IOException {
         Files.writeString(
                 directory.resolve("vm.json"),

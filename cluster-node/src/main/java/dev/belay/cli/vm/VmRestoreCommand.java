@@ -139,7 +139,7 @@ final class VmRestoreCommand extends VmSubcommand {
                             .formatted(name),
                     "The backup was edited. Choose another one.");
         }
-        checkServerFiles(session, savedSpec, backup.vmName());
+        checkServerFiles(session, savedSpec, backup);
         var spec = writeSharedDisks(session, savedSpec, backup.vmName());
         var apiPath = "/vms?start=" + !noStart;
         Response response;
@@ -172,10 +172,11 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     /** A guest must not get to read a private file before the operator has seen its name. */
-    private void checkServerFiles(Session session, ObjectNode spec, String originalName)
-            throws InterruptedException {
+    private void checkServerFiles(Session session, ObjectNode spec, BackupDirectory backup)
+            throws IOException, InterruptedException {
+        var originalName = backup.vmName();
         var originalVm =
-                originalName.isBlank()
+                originalName.isBlank() || backup.isNamedAfterOtherVmThan(originalName)
                         ? ""
                         : session.client()
                                 .getIfExists(ApiPaths.vm(originalName))
@@ -183,10 +184,10 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .orElse("");
         Predicate<String> isKnown = file -> originalVm.contains(TextNode.valueOf(file).toString());
         var warning = BackupDirectory.serverFilesWarning(spec, isKnown);
-        if (!noStart && BackupDirectory.namesPrivateServerFile(spec, isKnown)) {
+        if (!noStart && backup.namesPrivateServerFile(spec, isKnown)) {
             throw new CliException(
                     warning.orElseThrow()
-                            + ". At least one is not readable by every user. Nothing was changed.",
+                            + ". At least one is not readable by every user, or is on the backup storage. Nothing was changed.",
                     "If they are right, restore with --no-start, and then start the VM.");
         }
         warning.ifPresent(text -> session.err().println("WARNING: " + text));
