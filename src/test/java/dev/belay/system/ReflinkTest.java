@@ -43,7 +43,7 @@ class ReflinkTest {
         assertSharesBlocks(diskOf("web"));
 
         cluster.belay("vm stop web --wait");
-        cluster.belay("vm clone web twin");
+        assertThat(cluster.belay("vm clone web twin")).doesNotContain("not in the backup");
         cluster.belay("vm start twin --wait");
         assertSharesBlocks(diskOf("twin"));
         assertThat(ChecksummedVm.checksumOf(diskOf("twin"))).isEqualTo(checksum);

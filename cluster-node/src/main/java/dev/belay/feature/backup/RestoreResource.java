@@ -204,10 +204,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private RestoreAction vmCreationAction(
             BackupOwner owner, VmName name, StorageChoice storage, HttpRequest request) {
         var original = owner.vm();
+        var bootFiles =
+                owner.spec().kernelBoot().stream()
+                        .flatMap(boot -> Stream.of(boot.kernel(), boot.initrd()));
+        var knownFiles = Stream.concat(owner.spec().files(), bootFiles).toList();
         return (server, spec, _) -> {
-            var filesWarning =
-                    BackupDirectory.serverFilesWarning(
-                            spec, file -> owner.spec().files().anyMatch(file::equals));
+            var filesWarning = BackupDirectory.serverFilesWarning(spec, knownFiles::contains);
             if (!name.equals(original)) {
                 BackupDirectory.renameVmInSpec(spec, name.value(), false);
             }
