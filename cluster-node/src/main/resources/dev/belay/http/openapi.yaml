@@ -163,6 +163,7 @@ paths:
       operationId: deleteVm
       x-role: operator
       summary: Delete a VM and keep its disks
+      description: A running VM requires force.
       parameters:
         - {name: force, in: query, description: Power off the VM first if it is running, schema: {type: boolean, default: false}}
       responses:
@@ -233,6 +234,7 @@ paths:
       operationId: startVm
       x-role: operator
       summary: Start a VM
+      description: Unlike the CLI, the API asks for no confirmation of fromOutdatedCopy or copyOn.
       parameters:
         - {name: bootFrom, in: query, description: Boot once from the ISO in this CD drive. The VM must be stopped, schema: {type: string}}
         - {name: fromOutdatedCopy, in: query, description: 'Start from the outdated disk copy on this server, and lose the later writes. The other copies are set aside. See listOutdatedCopies', schema: {type: string}}
@@ -326,6 +328,7 @@ paths:
       operationId: switchOverVm
       x-role: operator
       summary: Switch a lockstep VM over to its secondary
+      description: A retry switches back, so check the VM first if the outcome is unknown.
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -458,6 +461,7 @@ paths:
         - {name: copyOn, in: query, description: 'The server whose copy wins: the primary or the secondary. Not with repair=false, and refused until the update from 0.4.0 is final', schema: {type: string}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/VerifyStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -734,7 +738,7 @@ paths:
       tags: [VMs]
       operationId: listFailovers
       x-role: viewer
-      summary: 'List the last 20 failover timelines, oldest first'
+      summary: 'List the timelines of the last 20 failovers and planned migrations, oldest first'
       responses:
         '200': {description: The failovers, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Failover'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}

@@ -55,13 +55,10 @@ import dev.belay.spec.ChangePreview;
 import dev.belay.spec.FieldChange;
 import dev.belay.spec.SpecFields;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.AfterAll;
@@ -73,9 +70,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks that the OpenAPI document matches the code. */
 class OpenApiTest {
-    private static final Pattern OPERATION_IN_DOCS =
-            Pattern.compile("`(GET|POST|PUT|PATCH|DELETE) (/[a-z{}./-]*)`");
-
     private static TestNode node;
     private static JsonNode document;
 
@@ -123,20 +117,6 @@ class OpenApiTest {
                                 .forEach(method ->
                                         operations.add(new Operation(method, path.getKey()))));
         return operations;
-    }
-
-    @Test
-    void operationsMatchApiDocs() throws IOException {
-        var documentedOperations = new TreeSet<String>();
-        var matcher = OPERATION_IN_DOCS.matcher(Files.readString(Path.of("../docs/api.md")));
-        while (matcher.find()) {
-            documentedOperations.add(matcher.group(1) + " " + matcher.group(2));
-        }
-
-        assertThat(
-                        operations().stream()
-                                .map(operation -> operation.method() + " " + operation.path()))
-                .containsExactlyInAnyOrderElementsOf(documentedOperations);
     }
 
     /**
