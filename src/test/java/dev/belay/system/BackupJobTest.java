@@ -85,9 +85,8 @@ class BackupJobTest {
         try (var lab = startLab("empty")) {
             var cluster = new ClusterDriver(lab);
             cluster.belay(
-                    "vm restore %s --no-start"
+                    "vm restore %s --wait"
                             .formatted(BackupDirectory.listIn(fetched).getLast().path()));
-            cluster.belay("vm start web --wait");
             assertThat(
                             ChecksummedVm.checksumOf(
                                     lab.disksDirectory(cluster.serverOf("web"))

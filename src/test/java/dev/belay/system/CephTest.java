@@ -244,8 +244,7 @@ class CephTest {
                             .findFirst()
                             .orElseThrow();
         }
-        cluster.belay("vm restore " + backup + " --storage rbd:vms --no-start");
-        cluster.belay("vm start db");
+        cluster.belay("vm restore " + backup + " --storage rbd:vms");
         cluster.awaitReachable(guest);
         assertThat(diskPath("db")).startsWith("rbd:vms/db-disk0-");
         assertThat(guest.diskLineCount()).isEqualTo(2);

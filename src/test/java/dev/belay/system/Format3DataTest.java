@@ -77,10 +77,8 @@ class Format3DataTest extends ReleaseUpgradeTestBase {
                 backupDirectory.resolve("web-20261226-162921").toString(),
                 "--as",
                 "restored",
-                "--no-start",
                 "--lab",
                 lab.name());
-        new ClusterDriver(lab).belay("vm start restored");
 
         new ClusterDriver(lab).awaitRunning("restored");
         awaitChecksum("restored", Objects.requireNonNull(RECORDING.checksumsByVm().get("web")));

@@ -13,25 +13,20 @@ import dev.belay.input.Mappers;
 import dev.belay.os.FileHandle;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Reads and writes the directory of one backup, which holds the disk images, the VM specification
@@ -212,87 +207,10 @@ public record BackupDirectory(Path path) {
                 .findFirst();
     }
 
-    private static boolean isNeverSaved(JsonNode disk) {
+    static boolean isNeverSaved(JsonNode disk) {
         var kind = disk.path("kind").asText();
         return kind.equalsIgnoreCase("ephemeral")
                 || (kind.matches("(?i)shared|local") && disk.path("readOnly").booleanValue());
-    }
-
-    /**
-     * Returns a warning if the specification lets the guest read files of the server, such as an
-     * ISO. A backup does not contain those, so only the operator can tell whether they are right.
-     *
-     * @param isKnown whether the original VM uses a file
-     */
-    public static Optional<String> serverFilesWarning(ObjectNode spec, Predicate<String> isKnown) {
-        return serverFiles(spec)
-                .filter(isKnown.negate())
-                .map(BackupDirectory::printable)
-                .reduce((first, second) -> first + ", " + second)
-                .map(
-                        "The backup lets the VM read files that are not in the backup. Check that they are meant for it: %s"
-                                ::formatted);
-    }
-
-    /**
-     * Returns whether one of those files may give the guest private data. A file on the backup
-     * storage may, because it can name any other as its backing file, or become a link to it.
-     */
-    public boolean namesPrivateServerFile(ObjectNode spec, Predicate<String> isKnown)
-            throws IOException {
-        var storage = storageRoot();
-        return serverFiles(spec)
-                .filter(isKnown.negate())
-                .anyMatch(file -> !file.startsWith("/") || mayBePrivate(file, storage));
-    }
-
-    /** Returns the storage's mount point, or the target directory on the root file system. */
-    private Path storageRoot() throws IOException {
-        var target = path.resolve("..").toRealPath();
-        var device = Files.getAttribute(target, "unix:dev");
-        var root = target;
-        for (var parent = target.getParent(); parent != null; parent = parent.getParent()) {
-            if (!Files.getAttribute(parent, "unix:dev").equals(device)) {
-                return root;
-            }
-            root = parent;
-        }
-        return target;
-    }
-
-    private static boolean mayBePrivate(String file, Path storage) {
-        try {
-            for (var part = Path.of(file); part != null; part = part.getParent()) {
-                if (BackupSeries.realPath(part).startsWith(storage)) {
-                    return true;
-                }
-            }
-            var permission = PosixFilePermission.OTHERS_READ;
-            for (var part = Path.of(file).toRealPath(); part != null; part = part.getParent()) {
-                if (!Files.getPosixFilePermissions(part).contains(permission)) {
-                    return true;
-                }
-                permission = PosixFilePermission.OTHERS_EXECUTE;
-            }
-            return false;
-        } catch (AccessDeniedException _) {
-            return true;
-        } catch (IOException | InvalidPathException _) {
-            return false;
-        }
-    }
-
-    private static Stream<String> serverFiles(ObjectNode spec) {
-        var devices =
-                Stream.concat(
-                        spec.path("cdroms").valueStream(),
-                        spec.path("disks").valueStream().filter(BackupDirectory::isNeverSaved));
-        return Stream.concat(
-                        Stream.of(spec.path("kernel"), spec.path("initrd")),
-                        devices.flatMap(device ->
-                                Stream.of(device, device.path("path"), device.path("image"))))
-                .map(JsonNode::asText)
-                .filter(file -> file.contains("/") || file.contains(":"));
     }
 
     private Optional<ObjectNode> uncheckedSpecification() {

@@ -83,7 +83,8 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
         var dueBackups = backups.stream().filter(backup -> isDue(backup, now)).toList();
         long totalBytes =
                 dueBackups.stream()
-                        .flatMap(backup -> backup.checksums().values().stream())
+                        .flatMap(backup -> filesToRead(backup).stream())
+                        .map(Map.Entry::getValue)
                         .mapToLong(Checksum::bytes)
                         .sum();
         var onBytesRead = new ByteCounter(totalBytes, progress).andThen(new Throttle());
@@ -109,10 +110,10 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
 
     private static Optional<String> verify(
             BackupDirectory backup, Instant now, LongConsumer onBytesRead) {
-        for (var file : backup.checksums().entrySet()) {
+        for (var file : filesToRead(backup)) {
             var problem =
                     BackupVerification.findMismatch(file.getKey(), file.getValue(), onBytesRead);
-            if (problem.isPresent()) {
+            if (problem.isPresent() && !DamageMarker.isSet(file.getKey())) {
                 return problem;
             }
         }
@@ -128,17 +129,20 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
         }
     }
 
-    /** A backup with known damage is not read again, because that would repeat every day. */
     private boolean isDue(BackupDirectory backup, Instant now) {
         var verifiedAt = Instant.ofEpochMilli(manifestOf(backup).toFile().lastModified());
         return (!verifiedAt.plus(Duration.ofDays(request.intervalDays())).isAfter(now)
                         || verifiedAt.isAfter(now.plus(MAX_CLOCK_SKEW)))
-                && backup.manifest().isPresent()
-                && backup.checksums().entrySet().stream()
-                        .noneMatch(file ->
-                                DamageMarker.isSet(file.getKey())
-                                        || file.getKey().toFile().length()
-                                                != file.getValue().bytes());
+                && backup.manifest().isPresent();
+    }
+
+    /** Skips files with known damage, but not the others, which later backups may still use. */
+    private static List<Map.Entry<Path, Checksum>> filesToRead(BackupDirectory backup) {
+        return backup.checksums().entrySet().stream()
+                .filter(file ->
+                        !DamageMarker.isSet(file.getKey())
+                                && file.getKey().toFile().length() == file.getValue().bytes())
+                .toList();
     }
 
     private static Path manifestOf(BackupDirectory backup) {

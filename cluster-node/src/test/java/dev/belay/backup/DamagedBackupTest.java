@@ -268,6 +268,18 @@ class DamagedBackupTest {
     }
 
     @Test
+    void scheduledVerificationStillReadsImagesOfBackupWithDamagedSettings() throws IOException {
+        save(1, FULL, 0);
+        save(2, INCREMENTAL, 0);
+        Files.writeString(backup(1).path().resolve(BackupDirectory.SPEC_FILE), "{}");
+        TestBackups.corrupt(image(1));
+
+        assertThat(verifyAfter(31)).isPositive();
+
+        assertThat(listedAsDamaged()).containsExactlyInAnyOrder("web-1", "web-2");
+    }
+
+    @Test
     void scheduledVerificationFailsIfManifestIsDamaged() throws IOException {
         save(1, FULL, 0);
         save(2, FULL, 0);

@@ -29,8 +29,9 @@ class ServerFilesTest {
     }
 
     private boolean isPrivate(String file) throws IOException {
-        return backup.namesPrivateServerFile(
-                JsonNodeFactory.instance.objectNode().put("initrd", file), _ -> false);
+        return new ServerFiles(
+                        JsonNodeFactory.instance.objectNode().put("initrd", file), _ -> false)
+                .mayBePrivate(backup);
     }
 
     @Test
@@ -39,17 +40,17 @@ class ServerFilesTest {
         setPermissions(file, "rw-r-----");
         var spec = JsonNodeFactory.instance.objectNode().put("initrd", file.toString());
 
-        assertThat(BackupDirectory.serverFilesWarning(spec, _ -> false).orElseThrow())
+        assertThat(new ServerFiles(spec, _ -> false).warning().orElseThrow())
                 .endsWith(file.toString());
-        assertThat(backup.namesPrivateServerFile(spec, _ -> false)).isTrue();
-        assertThat(backup.namesPrivateServerFile(spec, file.toString()::equals)).isFalse();
+        assertThat(new ServerFiles(spec, _ -> false).mayBePrivate(backup)).isTrue();
+        assertThat(new ServerFiles(spec, file.toString()::equals).mayBePrivate(backup)).isFalse();
     }
 
     /** The temporary directory may be a mount, which counts as the backup storage as a whole. */
     @Test
-    void publicAndMissingFilesAreNotPrivate() throws IOException {
+    void fileIsPublicOnlyIfThisMachineShowsIt() throws IOException {
         assertThat(isPrivate("/bin/sh")).isFalse();
-        assertThat(isPrivate("/missing/file")).isFalse();
+        assertThat(isPrivate("/missing/file")).isTrue();
     }
 
     @Test

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
+import dev.belay.backup.ServerFiles;
 import dev.belay.cli.backup.BackupPin;
 import dev.belay.cli.backup.BackupVerifier;
 import dev.belay.cli.backup.ImageReadCheck;
@@ -19,7 +20,6 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -182,12 +182,18 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .getIfExists(ApiPaths.vm(originalName))
                                 .map(vm -> vm.body().toString())
                                 .orElse("");
-        Predicate<String> isKnown = file -> originalVm.contains(TextNode.valueOf(file).toString());
-        var warning = BackupDirectory.serverFilesWarning(spec, isKnown);
-        if (!noStart && backup.namesPrivateServerFile(spec, isKnown)) {
+        var files =
+                new ServerFiles(
+                        spec, file -> originalVm.contains(TextNode.valueOf(file).toString()));
+        if (!noStart && files.isAnyMissingHere()) {
+            // This ejects the ISOs that the servers lack too, and refuses other missing files.
+            createVm(session, "/vms?dryRun=true", spec);
+        }
+        var warning = files.warning();
+        if (!noStart && files.mayBePrivate(backup)) {
             throw new CliException(
                     warning.orElseThrow()
-                            + ". At least one is not readable by every user, or is on the backup storage. Nothing was changed.",
+                            + ". At least one is not readable by every user of this machine, or is on the backup storage. Nothing was changed.",
                     "If they are right, restore with --no-start, and then start the VM.");
         }
         warning.ifPresent(text -> session.err().println("WARNING: " + text));

@@ -14,6 +14,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.server.ServerQueryHandler;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -81,19 +82,27 @@ public record BackupCatalog(
     }
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
+        return queryServers(owner, ServerQueries.DEFAULT_TIMEOUT);
+    }
+
+    Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(
+            BackupOwner owner, Duration timeout) {
         var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).toList();
         var vmIdsText = reader.supports(ClusterFeature.VM_ID_LISTS) ? "" : String.join(" ", vmIds);
         Map<ServerName, ServerQueryHandler.BackupsListed> replies =
                 owner.targetDirectories().isEmpty()
                         ? Map.of()
                         : HandlerGroup.await(
-                                serverQueries.askAll(replyTo ->
-                                        new ServerQueryHandler.ListBackups(
-                                                owner.vm(),
-                                                vmIdsText,
-                                                owner.targetDirectories(),
-                                                replyTo,
-                                                vmIds)));
+                                serverQueries.askEach(
+                                        serverQueries.reachableServers(),
+                                        replyTo ->
+                                                new ServerQueryHandler.ListBackups(
+                                                        owner.vm(),
+                                                        vmIdsText,
+                                                        owner.targetDirectories(),
+                                                        replyTo,
+                                                        vmIds),
+                                        timeout));
         damageRecorder().record(owner, replies);
         return replies;
     }

@@ -37,12 +37,20 @@ record DamageRecorder(ClusterReader reader, EntityRequests entities) {
                                                 Map.Entry::getKey,
                                                 reply -> reply.getValue().backups())),
                         reader.nodes().stream().map(NodeInfo::name).collect(toSet()));
-        if (!damage.equals(owner.damage()) && canRecord()) {
+        if (!damage.equals(owner.damage()) && canRecord() && !mayBeUnmounted(owner, replies)) {
             var _ =
                     entities.request(
                             Singletons.BACKUP_PLANS,
                             new BackupPlanInput.RecordDamage(owner.vm(), owner.id(), damage),
                             Optional.empty());
         }
+    }
+
+    /** A share that is not mounted looks empty. The VM's next backup ends the doubt. */
+    private static boolean mayBeUnmounted(
+            BackupOwner owner, Map<ServerName, ServerQueryHandler.BackupsListed> replies) {
+        return owner.deletedAt().isEmpty()
+                && !owner.diskNamesByBackup().isEmpty()
+                && replies.values().stream().allMatch(reply -> reply.backups().isEmpty());
     }
 }

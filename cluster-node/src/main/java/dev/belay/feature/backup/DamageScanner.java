@@ -21,6 +21,9 @@ final class DamageScanner {
     private static final Duration SCAN_INTERVAL = Duration.ofHours(1);
     private static final Duration SCAN_INTERVAL_WHILE_DAMAGED = Duration.ofMinutes(5);
 
+    /** Nobody waits for a scan, so slow storage gets more time than in a request. */
+    private static final Duration LISTING_TIMEOUT = Duration.ofMinutes(1);
+
     private record Scan(TimeMark at, Set<String> backupNames) {}
 
     private final BackupOwners owners;
@@ -58,7 +61,7 @@ final class DamageScanner {
             if (isDue(owner)) {
                 lastScansByOwner.put(
                         owner.id(), new Scan(TimeMark.now(), owner.diskNamesByBackup().keySet()));
-                var _ = catalog.queryServers(owner);
+                var _ = catalog.queryServers(owner, LISTING_TIMEOUT);
             }
         }
     }

@@ -2,6 +2,7 @@ package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.ServerFiles;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.CompleteDiskCopies;
@@ -209,7 +210,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         .flatMap(boot -> Stream.of(boot.kernel(), boot.initrd()));
         var knownFiles = Stream.concat(owner.spec().files(), bootFiles).toList();
         return (server, spec, _) -> {
-            var filesWarning = BackupDirectory.serverFilesWarning(spec, knownFiles::contains);
+            var filesWarning = new ServerFiles(spec, knownFiles::contains).warning();
             if (!name.equals(original)) {
                 BackupDirectory.renameVmInSpec(spec, name.value(), false);
             }

@@ -136,4 +136,15 @@ class DamageAlertTest {
         cluster.clusterVersion = ClusterVersion.NEWEST;
         assertThat(concernsAfterListing()).hasSize(1);
     }
+
+    @Test
+    void alertOutlastsStorageThatLooksEmptyUntilTheNextBackup() throws IOException {
+        assertThat(concernsAfterListing()).hasSize(1);
+
+        new BackupDirectory(target.resolve("web-1")).delete();
+        assertThat(concernsAfterListing()).hasSize(1);
+
+        save("web-2");
+        assertThat(concernsAfterListing()).isEmpty();
+    }
 }
