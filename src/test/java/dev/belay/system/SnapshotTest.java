@@ -145,6 +145,10 @@ class SnapshotTest {
         for (var server : lab.servers()) {
             Files.write(lab.disksDirectory(server).resolve("legs/data/root.raw"), diskContent);
         }
+        // Until an operator accepts the edit, backups are doubtful and replace no trusted one.
+        runBelay("vm start data --copy-on alpha --yes --wait");
+        awaitProtected("data");
+        stopVm("data");
         var incrementalBackup = backUpDataVm(backupRoot);
 
         double ratio =
