@@ -9,7 +9,8 @@ info:
     accounts exist, everyone except root on the node must authenticate with that token, a session or a token from belay
     token create. Unauthenticated requests that could be cross-site are rejected with foreign-page: changes whose Origin
     differs from Host and, without HTTPS, any request for an unknown host name. Each operation's x-role is the minimum
-    role required: viewer, operator or admin. Each role includes the previous ones. The value anybody means that no
+    role required: viewer, operator or admin. Each role includes the previous ones. A token with the role metrics
+    can read only the metrics. The value anybody means that no
     authentication is required.
 servers:
   - url: /api/v1

@@ -32,7 +32,7 @@ public final class AccountCommands {
         @Option(
                 names = "--role",
                 required = true,
-                paramLabel = "viewer|operator|admin",
+                paramLabel = "<role>",
                 description = {
                     "viewer: read-only. operator: can also manage VMs and evacuate servers.",
                     "admin: can also remove disks and nodes, and manage access.",

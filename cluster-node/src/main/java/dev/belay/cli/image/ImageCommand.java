@@ -38,7 +38,7 @@ public final class ImageCommand extends ApiCommand {
             })
     int add(
             @Parameters(
-                            paramLabel = "<file>",
+                            paramLabel = "<file|url>",
                             description =
                                     "Path of the file on the server that this command connects to, or an HTTP or HTTPS URL for that server to download")
                     String source,

@@ -25,7 +25,7 @@ final class SpecFile {
 
     @Parameters(
             arity = "0..1",
-            paramLabel = "<file>",
+            paramLabel = "<file|name>",
             description =
                     "Same as --file. If you use options such as --memory or --disk, give the VM's name instead")
     void setFromParameter(String value) {
