@@ -115,16 +115,7 @@ final class CopyStamps {
                         .map(known -> new FileIdentity(known.inode(), known.size()));
     }
 
-    static boolean isInPlace(Path directory, String disk) {
-        try {
-            var known = lastKnown(directory, read(directory), disk);
-            return identify(DiskCopyPaths.diskFile(directory, disk))
-                    .filter(found -> known.orElse(found).inode() == found.inode())
-                    .isPresent();
-        } catch (IOException _) {
-            return false;
-        }
-    }
+    
 
     /** Returns empty only if the file is known to be missing. */
     static Optional<FileIdentity> identify(Path diskFile) throws IOException {

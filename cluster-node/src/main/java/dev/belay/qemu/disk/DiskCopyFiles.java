@@ -127,7 +127,7 @@ public final class DiskCopyFiles {
     /** Returns false if a mirrored disk's path may no longer lead to the file that is in use. */
     public boolean isInPlace(VmName vm, DiskSpec disk) {
         return disk.kind() != DiskKind.MIRRORED
-                || CopyStamps.isInPlace(paths.directory(vm), disk.name());
+                || OpenCopy.isInPlace(paths.directory(vm), disk.name());
     }
 
     // --- Starting a VM ---

@@ -34,7 +34,10 @@ public final class OpenCopy {
     /** The copy that may stamp each directory. An earlier one may still be waiting for the disk. */
     private static final Map<Path, OpenCopy> CURRENT = new ConcurrentHashMap<>();
 
-    private final CopyStamps stamps;
+    /** Matches no file, so that the one at the path counts as a replacement. */
+private static final CopyStamp.FileIdentity UNKNOWN_FILE = new CopyStamp.FileIdentity(-1, 1);
+
+private final CopyStamps stamps;
     private final Path directory;
     private final VmName vm;
     private final List<String> disks;
@@ -43,8 +46,8 @@ public final class OpenCopy {
 
     private volatile long storedCounter;
 
-    /** The fields below are guarded by the lock. */
-    private CopyStamp stamp;
+    /** The fields below change only under the lock. */
+private volatile CopyStamp stamp;
 
     /** The last stamp that is known to be durable. */
     private CopyStamp durable = CopyStamp.NONE;
@@ -83,10 +86,13 @@ public final class OpenCopy {
         var found = CopyStamps.read(directory);
         var stamp = CopyStamps.withCurrentFiles(found.orElse(CopyStamp.NONE), directory, disks);
         var files = new HashMap<>(stamp.disks());
-        for (var disk : disks) {
-            CopyStamps.lastKnown(directory, found, disk).ifPresent(known -> files.put(disk, known));
-        }
         var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
+boolean hasLostStamp = found.isEmpty() && stamps.counters().highest(spec.name(), epoch -> firstEpoch.orElse(epoch).equals(epoch)) > 0;
+for (var disk : disks) {
+  CopyStamps.lastKnown(directory, found, disk)
+    .or(() -> Optional.of(UNKNOWN_FILE).filter(_ -> hasLostStamp))
+    .ifPresent(known -> files.put(disk, known));
+}
         long counter =
                 Math.max(
                         Math.max(1, stamp.counter()),
@@ -116,7 +122,22 @@ public final class OpenCopy {
                 == CopyVerdict.UNLINKED;
     }
 
-    /** Waits until no earlier replica can stamp the directory anymore. */
+    /**
+ * Returns whether the disk's path is known to lead to the open file. The files beside it cannot
+ * tell, because they may have been replaced too.
+ */
+static boolean isInPlace(Path directory, String disk) {
+  var copy = CURRENT.get(directory);
+  var open = copy == null ? null : copy.stamp.disks().get(disk);
+  try {
+    return open != null && CopyStamps.identify(DiskCopyPaths.diskFile(directory, disk))
+        .filter(found -> found.inode() == open.inode()).isPresent();
+  } catch (IOException _) {
+    return false;
+  }
+}
+
+/** Waits until no earlier replica can stamp the directory anymore. */
     static void supersede(Path directory) {
         var previous = CURRENT.get(directory);
         if (previous != null) {

@@ -260,6 +260,20 @@ class CopyAdmissionTest {
     }
 
     @Test
+void directoryWithOnlyAnOlderFileDoesNotPassForTheOpenCopy() throws IOException {
+  start(ExpectedCopy.UNKNOWN);
+  assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isTrue();
+
+  var away = Files.move(copies.paths().directory(VM), dir.resolve("away"));
+  Files.createDirectory(copies.paths().directory(VM));
+  Files.copy(away.resolve("root.raw"), disk);
+
+  assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
+  assertThat(OpenCopy.reattach(settings, SPEC).peek().verdict()).as("after a node restart").isEqualTo(CopyVerdict.UNLINKED);
+  assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
+}
+
+@Test
     void laterWriteDoesNotHideThatOpenCopyWasShortened() throws IOException {
         start(ExpectedCopy.UNKNOWN);
         truncate(0);
