@@ -58,7 +58,7 @@ export const discardPending = (name) => ({
  */
 export const verify = (name, mustChoose = false) => ({
   label: 'Verify disks', title: `Verify the disks of ${name}?`,
-  text: 'Both copies are read completely, and the VM keeps running. A repair rewrites unreadable sectors from the other copy. Where both are readable, the chosen copy wins, and what it overwrites is saved first.',
+  text: 'Both copies are read completely, and the VM keeps running. A repair rewrites unreadable sectors from the other copy. Where both are readable, the chosen copy wins, and what it overwrites is saved first. If the VM does not run on the winning copy, reboot it afterward, because it may have cached the old data.',
   inputs: [{
     label: 'If the copies differ', name: 'query', isRequired: true,
     choices: () => [...(mustChoose ? [['', 'Choose the copy that wins']] : []), ['repair=false', 'Only report it'], ...repairChoices(name, mustChoose)],

@@ -38,7 +38,8 @@ export function view(/** @type {VmPage} */ page) {
   const { overview, me, vm, plans, name, tab } = page;
   const line = overview.vms.find((each) => each.name === name);
   if (!vm || !line) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
-  const { sign, word, tone } = said(line);
+  const { sign, word, tone } = vm.diskCopies?.differingBytes && line.condition === 'PROTECTED'
+    ? { sign: '!', word: 'running on disk copies that differ', tone: 'warn' } : said(line);
   const [shown, , content] = TABS.find(([id]) => id === tab) ?? TABS[0];
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.state === 'Stopped' ? vm.explanation.replace(/ Start it with: .*/, '') : explain(vm.explanation))}

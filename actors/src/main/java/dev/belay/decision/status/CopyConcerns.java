@@ -80,7 +80,7 @@ public final class CopyConcerns {
                         CopyExplanation.damageRemedy(state)
                                 .orElse(
                                         (unsound.isEmpty()
-                                                        ? "Check the server's drives and file system. Remove what was set aside once you no longer need it (belay vm disks %1$s). This notice ends after a day, or when this finds nothing: belay vm verify %1$s"
+                                                        ? "Check the server's drives and file system. Remove what was set aside once you no longer need it (belay vm disks %1$s). This notice ends after a day, or when this finds nothing: belay vm verify %1$s --no-repair"
                                                         : "Check the server's drives and file system. Belay rebuilds the copy once the VM runs with a second server. If the VM is already protected, repair it from the sound copy: belay vm verify %1$s")
                                                 .formatted(state.name()))));
     }

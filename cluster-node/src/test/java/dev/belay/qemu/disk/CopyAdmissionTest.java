@@ -286,10 +286,11 @@ void directoryWithOnlyAnOlderFileDoesNotPassForTheOpenCopy() throws IOException 
     @Test
     void syncSetsDamagedTargetAsideUntilOperatorRemovesIt() throws IOException {
         truncate(4096);
-        prepareSync(ExpectedCopy.UNKNOWN);
+assertThat(new DiskCopyInventory(settings).listAll()).map(DiskFile::complete).containsExactly(false);
+prepareSync(ExpectedCopy.UNKNOWN);
 
-        var kept = keptFiles().getFirst();
-        assertThat(Files.readAllBytes(Path.of(kept.path()))).hasSize(4096).startsWith(1);
+var kept = keptFiles().getFirst();
+assertThat(Files.readAllBytes(Path.of(kept.path()))).hasSize(4096).startsWith(1);
         assertThat(Files.readAllBytes(disk)).containsOnly(0);
         assertThat(incidents).singleElement().asString().contains("shortened", "set aside");
 
