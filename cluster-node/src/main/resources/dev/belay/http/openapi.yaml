@@ -2634,7 +2634,7 @@ components:
         verifyEveryDays: {type: integer, format: int32}
     BackupJobResult:
       type: object
-      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed]
+      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         next: {type: string, nullable: true, format: date-time, description: Null until the VM has run}
@@ -2644,6 +2644,7 @@ components:
         copyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to copy, if it failed'}
         verified: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest daily run that verified the backups that were due. Damage shows in the list of backups'}
         verifyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to verify, if it could not be completed'}
+        damaged: {type: integer, description: 'How many backups and snapshots of the VM are known to be damaged, whichever job made them'}
     CatalogEntry:
       type: object
       required: [vm, deleted, backups]

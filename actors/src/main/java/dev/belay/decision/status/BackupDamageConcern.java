@@ -31,7 +31,7 @@ public final class BackupDamageConcern {
                         : "%d backups of %s are damaged".formatted(worst.count(), vm),
                 "%s on %s cannot be restored: %s. Retention neither counts nor removes damaged backups."
                         .formatted(worst.directory(), worst.server(), worst.problem()),
-                "Check the backup storage, and that an intact backup is left: %1$s. If you have repaired the files, run belay vm backup verify on their directory. Otherwise remove them: %1$s --remove-damaged"
+                "Check the backup storage, and that an intact backup is left: %1$s. If none is, mount the storage or back up the VM. If you have repaired the files, run belay vm backup verify on their directory. Otherwise remove them: %1$s --remove-damaged"
                         .formatted(listCommand));
     }
 }

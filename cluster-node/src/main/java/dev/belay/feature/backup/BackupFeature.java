@@ -127,7 +127,7 @@ public final class BackupFeature {
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),
-                new BackupJobResource(api, history.jobs()),
+                new BackupJobResource(api, history),
                 new BackupInventoryResource(api, catalog, history.owners()),
                 new BackupPinResource(new BackupPins(api)),
                 snapshotResource,

@@ -1,5 +1,7 @@
 package dev.belay.feature.backup;
 
+import dev.belay.cluster.BackupOwner;
+import dev.belay.cluster.BackupHistory;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.BackupJobHistory;
 import dev.belay.cluster.Singletons;
@@ -36,7 +38,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /backup-targets} and {@code /backup-jobs}. */
-public record BackupJobResource(ApiContext api, BackupJobHistory history) implements Resource {
+public record BackupJobResource(ApiContext api, BackupHistory history) implements Resource {
     public record TargetView(
             String name,
             String directory,
@@ -63,6 +65,7 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
      * @param next empty until the VM has run
      * @param copied the latest complete off-site copy
      * @param verified when the backups that were due were last verified
+* @param damaged how many of the VM's backups and snapshots are known to be damaged
      */
     public record VmResultView(
             VmName vm,
@@ -72,7 +75,7 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
             Optional<BackupAttempt> copied,
             Optional<BackupAttempt> copyFailed,
             Optional<BackupAttempt> verified,
-            Optional<BackupAttempt> verifyFailed) {}
+            Optional<BackupAttempt> verifyFailed, int damaged) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -202,7 +205,7 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
     }
 
     private JobView jobView(ScheduledJob job, NamedTarget target, Caller caller) {
-        var results = history.find(job.name()).orElse(JobResults.of(job, Instant.now()));
+        var results = history.jobs().find(job.name()).orElse(JobResults.of(job, Instant.now()));
         var vms =
                 api.reader().vms().stream()
                         .filter(vm -> job.selects(vm.spec()) && caller.canAccess(vm.name()))
@@ -225,7 +228,7 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
                 job.verifyEveryDays());
     }
 
-    private static VmResultView resultView(
+    private VmResultView resultView(
             JobResults results, NamedTarget target, VmState.Present vm) {
         var step = new JobResults.Step(vm.name(), JobResults.Kind.BACKUP);
         // Until a VM has run, any results belong to an earlier VM of that name.
@@ -251,6 +254,6 @@ public record BackupJobResource(ApiContext api, BackupJobHistory history) implem
                 copies.flatMap(Attempts::lastSuccess),
                 copies.flatMap(Attempts::lastFailure),
                 verifications.flatMap(Attempts::lastSuccess),
-                verifications.flatMap(Attempts::lastFailure));
+                verifications.flatMap(Attempts::lastFailure), history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0));
     }
 }

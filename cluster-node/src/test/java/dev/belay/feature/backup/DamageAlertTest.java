@@ -147,4 +147,16 @@ class DamageAlertTest {
         save("web-2");
         assertThat(concernsAfterListing()).isEmpty();
     }
+
+@Test
+void vmLacksBackupWhileAllAreDamaged() throws IOException {
+  var owners = cluster.backupHistory.owners();
+  assertThat(concernsAfterListing()).hasSize(1);
+  assertThat(owners.findByName(WEB).orElseThrow().hasOnlyDamagedBackups()).isTrue();
+
+  save("web-2");
+
+  assertThat(owners.findByName(WEB).orElseThrow().hasOnlyDamagedBackups()).isFalse();
+  assertThat(owners.findByName(WEB).orElseThrow().damagedCount()).isOne();
+}
 }
