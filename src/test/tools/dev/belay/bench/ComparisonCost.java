@@ -25,9 +25,9 @@ record ComparisonCost(
         double ratio,
         List<Double> ratios) {
     private static final int DISK_GIB = 2;
-    
-/** One cycle of the throttle. A shorter sample would mostly see its rest. */
-private static final Duration SAMPLE_TIME = Duration.ofSeconds(8);
+
+    /** One cycle of the throttle. A shorter sample would mostly see its rest. */
+    private static final Duration SAMPLE_TIME = Duration.ofSeconds(8);
 
     private static final int MAX_SAMPLE_ATTEMPTS = 4;
 
@@ -97,12 +97,13 @@ private static final Duration SAMPLE_TIME = Duration.ofSeconds(8);
                         .mapToObj(i -> comparing.get(i) / normal.get(i))
                         .toList();
         return new ComparisonCost(
-                load.name(),
-                mean(normal), mean(comparing), mean(comparing) / mean(normal), ratios);
-}
+                load.name(), mean(normal), mean(comparing), mean(comparing) / mean(normal), ratios);
+    }
 
-/** A median would drop the samples in which the comparison read most. */
-private static double mean(List<Double> speeds) { return speeds.stream().mapToDouble(Double::doubleValue).average().orElseThrow(); }
+    /** A median would drop the samples in which the comparison read most. */
+    private static double mean(List<Double> speeds) {
+        return speeds.stream().mapToDouble(Double::doubleValue).average().orElseThrow();
+    }
 
     /** Returns the speed of each load. Both kinds of phase begin with a fresh node process. */
     private static List<Double> measurePhase(

@@ -47,11 +47,15 @@ public record BackupOwner(
     }
 
     /** Servers that share the storage list the same backups, so this is a lower bound. */
-public int damagedCount() { return damage.stream().mapToInt(BackupDamage::count).max().orElse(0); }
+    public int damagedCount() {
+        return damage.stream().mapToInt(BackupDamage::count).max().orElse(0);
+    }
 
-public boolean hasOnlyDamagedBackups() { return damagedCount() >= Math.max(1, diskNamesByBackup.size()); }
+    public boolean hasOnlyDamagedBackups() {
+        return damagedCount() >= Math.max(1, diskNamesByBackup.size());
+    }
 
-public boolean hasBackupBesidesSnapshots() {
+    public boolean hasBackupBesidesSnapshots() {
         return diskNamesByBackup.keySet().stream()
                 .anyMatch(name ->
                         snapshots.stream()

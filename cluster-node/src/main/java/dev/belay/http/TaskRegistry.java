@@ -91,7 +91,12 @@ public final class TaskRegistry {
             var byteProgress = progress.flatMap(ProgressLine::bytes);
             var fullMessage =
                     extraMessage
-                            .map(extra -> message.isEmpty() ? extra : message + (message.endsWith(".") ? " " : "; ") + extra)
+                            .map(extra ->
+                                    message.isEmpty()
+                                            ? extra
+                                            : message
+                                                    + (message.endsWith(".") ? " " : "; ")
+                                                    + extra)
                             .orElse(message);
             return new Task(
                     id,

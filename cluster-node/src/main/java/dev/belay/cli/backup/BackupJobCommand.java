@@ -86,7 +86,10 @@ final class BackupJobCommand {
             var note =
                     Stream.of(
                                     remark(vm, "failed", "FAILED. "),
-Optional.of("DAMAGED BACKUPS. See: belay vm backups " + vm.path("vm").asText()).filter(_ -> vm.path("damaged").asInt() > 0),
+                                    Optional.of(
+                                                    "DAMAGED BACKUPS. See: belay vm backups "
+                                                            + vm.path("vm").asText())
+                                            .filter(_ -> vm.path("damaged").asInt() > 0),
                                     remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
                                     remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
                                     remark(vm, "copied", "Off-site copy: ")

@@ -104,7 +104,9 @@ public record BackupList(Session session) {
         stored.forEach(row -> damagedByDirectory.putIfAbsent(directoryOrName(row), row));
         intact.forEach(row -> damagedByDirectory.remove(directoryOrName(row)));
         for (var row : damagedByDirectory.values()) {
-            if (intact.stream().filter(other -> !other.hasNonNull("sourceDoubt")).noneMatch(other -> other.path("vmId").equals(row.path("vmId")))) {
+            if (intact.stream()
+                    .filter(other -> !other.hasNonNull("sourceDoubt"))
+                    .noneMatch(other -> other.path("vmId").equals(row.path("vmId")))) {
                 var vm = row.path("vm").asText();
                 throw new CliException(
                         "No intact backup of %s would be left, and the damaged ones may still hold most of its data. Nothing was changed."

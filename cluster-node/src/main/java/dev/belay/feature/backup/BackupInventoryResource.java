@@ -111,9 +111,10 @@ public record BackupInventoryResource(ApiContext api, BackupCatalog catalog, Bac
                                 || api.state(Singletons.BACKUP_JOBS).jobs().stream()
                                         .anyMatch(job -> job.selects(vm.spec())));
         if (owners.findByName(vm.name()).filter(BackupOwner::hasOnlyDamagedBackups).isPresent()) {
- return new VmWithoutBackup(vm.name(), false, isScheduled, "All its backups are damaged.");
-}
-var reasonIfScheduled =
+            return new VmWithoutBackup(
+                    vm.name(), false, isScheduled, "All its backups are damaged.");
+        }
+        var reasonIfScheduled =
                 vm.vm().diskHistory().hasVmRun()
                         ? "Its first backup has not completed."
                         : "It has never run, so it has no disks yet.";

@@ -1,9 +1,8 @@
 package dev.belay.feature.backup;
 
-import dev.belay.cluster.BackupOwner;
-import dev.belay.cluster.BackupHistory;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cluster.BackupJobHistory;
+import dev.belay.cluster.BackupHistory;
+import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.Attempts;
 import dev.belay.decision.backup.BackupJobs;
@@ -65,7 +64,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
      * @param next empty until the VM has run
      * @param copied the latest complete off-site copy
      * @param verified when the backups that were due were last verified
-* @param damaged how many of the VM's backups and snapshots are known to be damaged
+     * @param damaged how many of the VM's backups and snapshots are known to be damaged
      */
     public record VmResultView(
             VmName vm,
@@ -75,7 +74,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
             Optional<BackupAttempt> copied,
             Optional<BackupAttempt> copyFailed,
             Optional<BackupAttempt> verified,
-            Optional<BackupAttempt> verifyFailed, int damaged) {}
+            Optional<BackupAttempt> verifyFailed,
+            int damaged) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -228,8 +228,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                 job.verifyEveryDays());
     }
 
-    private VmResultView resultView(
-            JobResults results, NamedTarget target, VmState.Present vm) {
+    private VmResultView resultView(JobResults results, NamedTarget target, VmState.Present vm) {
         var step = new JobResults.Step(vm.name(), JobResults.Kind.BACKUP);
         // Until a VM has run, any results belong to an earlier VM of that name.
         var backups =
@@ -254,6 +253,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                 copies.flatMap(Attempts::lastSuccess),
                 copies.flatMap(Attempts::lastFailure),
                 verifications.flatMap(Attempts::lastSuccess),
-                verifications.flatMap(Attempts::lastFailure), history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0));
+                verifications.flatMap(Attempts::lastFailure),
+                history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0));
     }
 }

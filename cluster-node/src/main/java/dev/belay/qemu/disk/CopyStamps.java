@@ -115,8 +115,6 @@ final class CopyStamps {
                         .map(known -> new FileIdentity(known.inode(), known.size()));
     }
 
-    
-
     /** Returns empty only if the file is known to be missing. */
     static Optional<FileIdentity> identify(Path diskFile) throws IOException {
         try {

@@ -106,10 +106,13 @@ public final class DiskCopyInventory {
     }
 
     private static boolean isShortened(Path directory, String disk) throws IOException {
-  return Files.size(DiskCopyPaths.diskFile(directory, disk)) < CopyStamps.lastKnown(directory, CopyStamps.read(directory), disk).map(CopyStamp.FileIdentity::size).orElse(1L);
-}
+        return Files.size(DiskCopyPaths.diskFile(directory, disk))
+                < CopyStamps.lastKnown(directory, CopyStamps.read(directory), disk)
+                        .map(CopyStamp.FileIdentity::size)
+                        .orElse(1L);
+    }
 
-/**
+    /**
      * Lists the copies in one directory. An error is only logged, so that the other directories are
      * still listed.
      */
@@ -133,7 +136,8 @@ public final class DiskCopyInventory {
                                 mebibytes(Files.size(copyFile)),
                                 mebibytes(qemuImg.allocatedBytes(diskName, copyFile)),
                                 lastModified(copyFile),
-                                (isComplete(marker, diskName) || intactDisks.contains(diskName)) && !isShortened(directory, diskName)
+                                (isComplete(marker, diskName) || intactDisks.contains(diskName))
+                                        && !isShortened(directory, diskName)
                                         && !Files.exists(
                                                 directory.resolve(
                                                         diskName + KeptCopies.RANGES_SUFFIX)),

@@ -35,9 +35,9 @@ public final class OpenCopy {
     private static final Map<Path, OpenCopy> CURRENT = new ConcurrentHashMap<>();
 
     /** Matches no file, so that the one at the path counts as a replacement. */
-private static final CopyStamp.FileIdentity UNKNOWN_FILE = new CopyStamp.FileIdentity(-1, 1);
+    private static final CopyStamp.FileIdentity UNKNOWN_FILE = new CopyStamp.FileIdentity(-1, 1);
 
-private final CopyStamps stamps;
+    private final CopyStamps stamps;
     private final Path directory;
     private final VmName vm;
     private final List<String> disks;
@@ -47,7 +47,7 @@ private final CopyStamps stamps;
     private volatile long storedCounter;
 
     /** The fields below change only under the lock. */
-private volatile CopyStamp stamp;
+    private volatile CopyStamp stamp;
 
     /** The last stamp that is known to be durable. */
     private CopyStamp durable = CopyStamp.NONE;
@@ -87,12 +87,18 @@ private volatile CopyStamp stamp;
         var stamp = CopyStamps.withCurrentFiles(found.orElse(CopyStamp.NONE), directory, disks);
         var files = new HashMap<>(stamp.disks());
         var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
-boolean hasLostStamp = found.isEmpty() && stamps.counters().highest(spec.name(), epoch -> firstEpoch.orElse(epoch).equals(epoch)) > 0;
-for (var disk : disks) {
-  CopyStamps.lastKnown(directory, found, disk)
-    .or(() -> Optional.of(UNKNOWN_FILE).filter(_ -> hasLostStamp))
-    .ifPresent(known -> files.put(disk, known));
-}
+        boolean hasLostStamp =
+                found.isEmpty()
+                        && stamps.counters()
+                                        .highest(
+                                                spec.name(),
+                                                epoch -> firstEpoch.orElse(epoch).equals(epoch))
+                                > 0;
+        for (var disk : disks) {
+            CopyStamps.lastKnown(directory, found, disk)
+                    .or(() -> Optional.of(UNKNOWN_FILE).filter(_ -> hasLostStamp))
+                    .ifPresent(known -> files.put(disk, known));
+        }
         long counter =
                 Math.max(
                         Math.max(1, stamp.counter()),
@@ -123,21 +129,23 @@ for (var disk : disks) {
     }
 
     /**
- * Returns whether the disk's path is known to lead to the open file. The files beside it cannot
- * tell, because they may have been replaced too.
- */
-static boolean isInPlace(Path directory, String disk) {
-  var copy = CURRENT.get(directory);
-  var open = copy == null ? null : copy.stamp.disks().get(disk);
-  try {
-    return open != null && CopyStamps.identify(DiskCopyPaths.diskFile(directory, disk))
-        .filter(found -> found.inode() == open.inode()).isPresent();
-  } catch (IOException _) {
-    return false;
-  }
-}
+     * Returns whether the disk's path is known to lead to the open file. The files beside it cannot
+     * tell, because they may have been replaced too.
+     */
+    static boolean isInPlace(Path directory, String disk) {
+        var copy = CURRENT.get(directory);
+        var open = copy == null ? null : copy.stamp.disks().get(disk);
+        try {
+            return open != null
+                    && CopyStamps.identify(DiskCopyPaths.diskFile(directory, disk))
+                            .filter(found -> found.inode() == open.inode())
+                            .isPresent();
+        } catch (IOException _) {
+            return false;
+        }
+    }
 
-/** Waits until no earlier replica can stamp the directory anymore. */
+    /** Waits until no earlier replica can stamp the directory anymore. */
     static void supersede(Path directory) {
         var previous = CURRENT.get(directory);
         if (previous != null) {

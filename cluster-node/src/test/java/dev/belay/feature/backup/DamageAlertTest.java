@@ -148,15 +148,15 @@ class DamageAlertTest {
         assertThat(concernsAfterListing()).isEmpty();
     }
 
-@Test
-void vmLacksBackupWhileAllAreDamaged() throws IOException {
-  var owners = cluster.backupHistory.owners();
-  assertThat(concernsAfterListing()).hasSize(1);
-  assertThat(owners.findByName(WEB).orElseThrow().hasOnlyDamagedBackups()).isTrue();
+    @Test
+    void vmLacksBackupWhileAllAreDamaged() throws IOException {
+        var owners = cluster.backupHistory.owners();
+        assertThat(concernsAfterListing()).hasSize(1);
+        assertThat(owners.findByName(WEB).orElseThrow().hasOnlyDamagedBackups()).isTrue();
 
-  save("web-2");
+        save("web-2");
 
-  assertThat(owners.findByName(WEB).orElseThrow().hasOnlyDamagedBackups()).isFalse();
-  assertThat(owners.findByName(WEB).orElseThrow().damagedCount()).isOne();
-}
+        assertThat(owners.findByName(WEB).orElseThrow().hasOnlyDamagedBackups()).isFalse();
+        assertThat(owners.findByName(WEB).orElseThrow().damagedCount()).isOne();
+    }
 }

@@ -260,20 +260,22 @@ class CopyAdmissionTest {
     }
 
     @Test
-void directoryWithOnlyAnOlderFileDoesNotPassForTheOpenCopy() throws IOException {
-  start(ExpectedCopy.UNKNOWN);
-  assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isTrue();
+    void directoryWithOnlyAnOlderFileDoesNotPassForTheOpenCopy() throws IOException {
+        start(ExpectedCopy.UNKNOWN);
+        assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isTrue();
 
-  var away = Files.move(copies.paths().directory(VM), dir.resolve("away"));
-  Files.createDirectory(copies.paths().directory(VM));
-  Files.copy(away.resolve("root.raw"), disk);
+        var away = Files.move(copies.paths().directory(VM), dir.resolve("away"));
+        Files.createDirectory(copies.paths().directory(VM));
+        Files.copy(away.resolve("root.raw"), disk);
 
-  assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
-  assertThat(OpenCopy.reattach(settings, SPEC).peek().verdict()).as("after a node restart").isEqualTo(CopyVerdict.UNLINKED);
-  assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
-}
+        assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
+        assertThat(OpenCopy.reattach(settings, SPEC).peek().verdict())
+                .as("after a node restart")
+                .isEqualTo(CopyVerdict.UNLINKED);
+        assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
+    }
 
-@Test
+    @Test
     void laterWriteDoesNotHideThatOpenCopyWasShortened() throws IOException {
         start(ExpectedCopy.UNKNOWN);
         truncate(0);
@@ -286,11 +288,13 @@ void directoryWithOnlyAnOlderFileDoesNotPassForTheOpenCopy() throws IOException 
     @Test
     void syncSetsDamagedTargetAsideUntilOperatorRemovesIt() throws IOException {
         truncate(4096);
-assertThat(new DiskCopyInventory(settings).listAll()).map(DiskFile::complete).containsExactly(false);
-prepareSync(ExpectedCopy.UNKNOWN);
+        assertThat(new DiskCopyInventory(settings).listAll())
+                .map(DiskFile::complete)
+                .containsExactly(false);
+        prepareSync(ExpectedCopy.UNKNOWN);
 
-var kept = keptFiles().getFirst();
-assertThat(Files.readAllBytes(Path.of(kept.path()))).hasSize(4096).startsWith(1);
+        var kept = keptFiles().getFirst();
+        assertThat(Files.readAllBytes(Path.of(kept.path()))).hasSize(4096).startsWith(1);
         assertThat(Files.readAllBytes(disk)).containsOnly(0);
         assertThat(incidents).singleElement().asString().contains("shortened", "set aside");
 

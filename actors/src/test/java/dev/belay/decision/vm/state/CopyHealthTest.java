@@ -1,6 +1,5 @@
 package dev.belay.decision.vm.state;
 
-import dev.belay.model.spec.GuestProblem;
 import static dev.belay.decision.CopySamples.MIRRORED;
 import static dev.belay.decision.CopySamples.RANGE;
 import static dev.belay.decision.CopySamples.STOPPED;
@@ -29,6 +28,7 @@ import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.GuestProblem;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -184,7 +184,7 @@ class CopyHealthTest {
 
     @ParameterizedTest
     @EnumSource(names = {"DIED", "LEASE", "POWERED_OFF"})
-void copiesCountAsEqualOnlyAfterGuestHasShutDown(VmInput.Cause cause) {
+    void copiesCountAsEqualOnlyAfterGuestHasShutDown(VmInput.Cause cause) {
         var stop = new VmInput.Stop(false);
         var exit = new VmInput.ReplicaGone(ALPHA_REPLICA, cause, "detail");
         var tracked = withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND);
@@ -199,18 +199,21 @@ void copiesCountAsEqualOnlyAfterGuestHasShutDown(VmInput.Cause cause) {
     }
 
     @Test
-void copiesCountAsEqualAfterStopUnlessGuestWasKilled() {
-  var stop = new VmInput.Stop(false);
-  var timeout = new VmInput.GuestHealthReported(ALPHA_REPLICA, Optional.of(GuestProblem.of("it ignored the power button")));
-  var exit = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.STOPPED, "detail");
-  var tracked = withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND);
+    void copiesCountAsEqualAfterStopUnlessGuestWasKilled() {
+        var stop = new VmInput.Stop(false);
+        var timeout =
+                new VmInput.GuestHealthReported(
+                        ALPHA_REPLICA, Optional.of(GuestProblem.of("it ignored the power button")));
+        var exit = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.STOPPED, "detail");
+        var tracked = withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND);
 
-  assertThat(afterInputs(tracked, stop, exit).vm().copyHealth().equal()).isEqualTo(SERVERS);
-  assertThat(afterInputs(tracked, stop, timeout, exit).vm().copyHealth().equal()).isEmpty();
-  assertThat(afterInputs(tracked, new VmInput.Stop(true), exit).vm().copyHealth().equal()).isEmpty();
-}
+        assertThat(afterInputs(tracked, stop, exit).vm().copyHealth().equal()).isEqualTo(SERVERS);
+        assertThat(afterInputs(tracked, stop, timeout, exit).vm().copyHealth().equal()).isEmpty();
+        assertThat(afterInputs(tracked, new VmInput.Stop(true), exit).vm().copyHealth().equal())
+                .isEmpty();
+    }
 
-@Test
+    @Test
     void equalityEndsWithTheGuestOrTheNextSync() {
         var growing =
                 afterEvents(
