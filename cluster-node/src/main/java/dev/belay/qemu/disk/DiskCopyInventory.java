@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.decision.replica.CopyStamp;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
