@@ -266,12 +266,42 @@ public record BackupDirectory(Path path) {
     }
 
     public void writeJson(String name, Object json) throws IOException {
-        Files.writeString(
-                path.resolve(name),
-                JSON.writeValueAsString(json) + "\n",
-                StandardOpenOption.CREATE,
-                StandardOpenOption.TRUNCATE_EXISTING,
-                LinkOption.NOFOLLOW_LINKS);
+        var text = JSON.writeValueAsString(json) + "\n";
+        var _ =
+                change(directory ->
+                        Files.writeString(
+                                directory.path().resolve(name),
+                                text,
+                                StandardOpenOption.CREATE,
+                                StandardOpenOption.TRUNCATE_EXISTING,
+                                LinkOption.NOFOLLOW_LINKS));
+    }
+
+    /** Creates an empty file in place of whatever has its name. The caller closes it. */
+    FileHandle createFile(String name) throws IOException {
+        deleteFile(name);
+        return change(directory -> {
+            Files.createFile(directory.path().resolve(name));
+            return directory.openRegularFile(name);
+        });
+    }
+
+    void deleteFile(String name) throws IOException {
+        var _ = change(directory -> Files.deleteIfExists(directory.path().resolve(name)));
+    }
+
+    private interface Change<T> {
+        T apply(FileHandle directory) throws IOException;
+    }
+
+    /** A symbolic link in the directory's place must not lead to a change of other files. */
+    private <T> T change(Change<T> change) throws IOException {
+        try (var directory = FileHandle.openDirectory(path)) {
+            return change.apply(directory);
+        } catch (FileSystemException e) {
+            // Its message has the handle's path, which tells the operator nothing.
+            throw new FileSystemException(path.toString(), null, e.getReason());
+        }
     }
 
     public List<String> fileNames() throws IOException {
@@ -387,18 +417,12 @@ public record BackupDirectory(Path path) {
                     .delete();
             return;
         }
-        // A symbolic link in the directory's place must not lead to the deletion of other files.
-        try (var directory = FileHandle.openDirectory(path)) {
-            for (var file : new BackupDirectory(directory.path()).fileNames()) {
-                if (!file.equals(MANIFEST_FILE)) {
-                    Files.delete(directory.path().resolve(file));
-                }
+        for (var file : fileNames()) {
+            if (!file.equals(MANIFEST_FILE)) {
+                deleteFile(file);
             }
-            Files.deleteIfExists(directory.path().resolve(MANIFEST_FILE));
-        } catch (FileSystemException e) {
-            // Its message has the handle's path, which tells the operator nothing.
-            throw new FileSystemException(path.toString(), null, e.getReason());
         }
+        deleteFile(MANIFEST_FILE);
         Files.delete(path);
     }
 

@@ -7,6 +7,7 @@ import dev.belay.job.ByteCounter;
 import dev.belay.model.BackupContext;
 import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;
+import dev.belay.os.FileHandle;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -191,14 +192,11 @@ public final class BackupWriter {
                                         String.join("; ", verification.problems()))));
     }
 
-    /**
-     * Returns the path of the disk's image in the parent backup. The path is relative to this
-     * backup's directory.
-     */
+    /** Returns the disk's image in the parent backup. */
     public Optional<Path> backingImage(String disk) {
         var image = disk + ".qcow2";
         return parent.filter(parentBackup -> parentBackup.imageNames().contains(image))
-                .map(parentBackup -> Path.of("..", parentBackup.name(), image));
+                .map(parentBackup -> parentBackup.path().resolve(image));
     }
 
     /** Returns whether the parent's chain looks intact, without reading its images. */
@@ -260,8 +258,18 @@ public final class BackupWriter {
         return finalPath;
     }
 
+    /** The image's name may lead elsewhere at any time, so write only to {@link #createImage}. */
     public Path imagePath(String disk) {
         return unfinishedBackup.path().resolve(disk + ".qcow2");
+    }
+
+    /** Creates the disk's empty image, in place of any earlier attempt. The caller closes it. */
+    public FileHandle createImage(String disk) throws IOException {
+        return unfinishedBackup.createFile(disk + ".qcow2");
+    }
+
+    public void deleteImage(String disk) throws IOException {
+        unfinishedBackup.deleteFile(disk + ".qcow2");
     }
 
     /**

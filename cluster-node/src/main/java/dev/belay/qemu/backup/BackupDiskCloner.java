@@ -9,6 +9,7 @@ import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import org.slf4j.Logger;
@@ -39,12 +40,14 @@ record BackupDiskCloner(
         }
         try {
             for (var disk : disks) {
-                cloneDisk(disk);
+                try (var image = writer.createImage(disk.spec().name())) {
+                    cloneDisk(disk, image.path());
+                }
             }
         } catch (IOException e) {
             log.info("{} is copied instead of cloned: {}", writer.finalPath(), e.getMessage());
             for (var disk : disks) {
-                Files.deleteIfExists(writer.imagePath(disk.spec().name()));
+                writer.deleteImage(disk.spec().name());
             }
             return false;
         }
@@ -53,20 +56,19 @@ record BackupDiskCloner(
             if (disks.contains(disk)) {
                 writer.markCloned(disk.spec().name());
             } else {
-                images.saveWholeDisk(
-                        disk.image(),
-                        images.readDataMap(disk.image()),
-                        writer.imagePath(disk.spec().name()),
-                        _ -> {});
+                try (var image = writer.createImage(disk.spec().name())) {
+                    images.saveWholeDisk(
+                            disk.image(), images.readDataMap(disk.image()), image.path(), _ -> {});
+                }
             }
         }
         return true;
     }
 
-    private void cloneDisk(SourceDisk disk) throws IOException {
+    private void cloneDisk(SourceDisk disk, Path target) throws IOException {
         var changes = disk.changes().orElseThrow();
         var diskFile = changes.map().diskFile();
-        var image = new ClonedImage(writer.imagePath(disk.spec().name()), Files.size(diskFile));
+        var image = new ClonedImage(target, Files.size(diskFile));
         image.cloneFrom(
                 diskFile,
                 progress -> {

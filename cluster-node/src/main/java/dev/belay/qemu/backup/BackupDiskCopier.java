@@ -8,6 +8,7 @@ import dev.belay.model.ByteProgress;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -173,33 +174,27 @@ final class BackupDiskCopier {
                                             / 100,
                                     copiedBefore + bytes,
                                     totalBytes);
-            var image = writer.imagePath(disk.name());
-            var backingImage = writer.backingImage(disk.name());
-            if (disk.isTracked() && backingImage.isEmpty()) {
+            if (disk.isTracked() && writer.backingImage(disk.name()).isEmpty()) {
                 // The chain has just been found damaged, so the copy starts over.
                 return true;
-            } else if (disk.isTracked()) {
-                changed |=
-                        images.saveTrackedChanges(
-                                disk.source().image(),
-                                disk.dataMap(),
-                                backingImage.orElseThrow(),
-                                image,
-                                progress);
-            } else if (backingImage.isPresent()) {
-                changed |=
-                        images.saveChanges(
-                                disk.source().image(),
-                                disk.dataMap(),
-                                backingImage.get(),
-                                image,
-                                progress);
-            } else {
-                images.saveWholeDisk(disk.source().image(), disk.dataMap(), image, progress);
-                changed = true;
+            }
+            try (var image = writer.createImage(disk.name())) {
+                changed |= copy(disk, image.path(), progress);
             }
             copiedBytes += disk.dataMap().dataBytes();
         }
         return changed;
+    }
+
+    private boolean copy(Disk disk, Path image, LongConsumer progress) throws IOException {
+        var source = disk.source().image();
+        var base = writer.backingImage(disk.name());
+        if (base.isEmpty()) {
+            images.saveWholeDisk(source, disk.dataMap(), image, progress);
+            return true;
+        }
+        return disk.isTracked()
+                ? images.saveTrackedChanges(source, disk.dataMap(), base.get(), image, progress)
+                : images.saveChanges(source, disk.dataMap(), base.get(), image, progress);
     }
 }

@@ -67,13 +67,13 @@ final class BackupImages {
      * overlay. A temporary {@link ChunkOverlayImage} makes the comparison skip chunks that are
      * empty in both.
      *
-     * @param base the path of the earlier image, relative to the new file's directory
+     * @param base the earlier image, in a directory beside the new one's
      * @return whether anything differs
      */
     boolean saveChanges(
             RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer onBytesSaved)
             throws IOException {
-        var baseMap = readBaseMap(base, target);
+        var baseMap = readBaseMap(base);
         return saveDifferences(disk, dataMap, dataMap.union(baseMap), base, target, onBytesSaved)
                 || baseMap.imageSize() != dataMap.imageSize();
     }
@@ -87,21 +87,15 @@ final class BackupImages {
             throws IOException {
         var chunks = changes.chunks();
         if (changes.dataBytes() > HOLE_SEARCH_THRESHOLD_BYTES) {
-            chunks.and(readDataMap(disk).union(readBaseMap(base, target)));
+            chunks.and(readDataMap(disk).union(readBaseMap(base)));
         }
         return saveDifferences(disk, changes, chunks, base, target, onBytesSaved);
     }
 
-    private DataMap readBaseMap(Path base, Path target) throws IOException {
-        try (var earlierImage = openBase(base, target)) {
+    private DataMap readBaseMap(Path base) throws IOException {
+        try (var earlierImage = SourceImage.openBackup(base)) {
             return readDataMap(earlierImage.qemuName(), "qcow2");
         }
-    }
-
-    /** Avoids "..", which would leave the backup storage if the new directory became a link. */
-    private static SourceImage openBase(Path base, Path target) {
-        return SourceImage.openBackup(
-                target.resolveSibling("").resolveSibling(base.subpath(1, base.getNameCount())));
     }
 
     private boolean saveDifferences(
@@ -112,12 +106,13 @@ final class BackupImages {
             Path target,
             LongConsumer onBytesSaved)
             throws IOException {
+        var backingName = "../" + base.subpath(base.getNameCount() - 2, base.getNameCount());
         long bytesToCompare =
                 Math.clamp(
                         (long) chunksToCompare.cardinality() << DataMap.CHUNK_BITS,
                         1,
                         dataMap.imageSize());
-        try (var earlierImage = openBase(base, target);
+        try (var earlierImage = SourceImage.openBackup(base);
                 var chunkOverlayFile = FileHandle.createInMemory()) {
             var source =
                     ChunkOverlayImage.write(
@@ -137,7 +132,7 @@ final class BackupImages {
                     qemuImg("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
                             .withArgs(
                                     "-b",
-                                    base.toString(),
+                                    backingName,
                                     target.toString(),
                                     Long.toString(dataMap.imageSize()));
             run(create.toTool(), _ -> {});
@@ -169,7 +164,7 @@ final class BackupImages {
             // The rebase has stored the temporary name of the earlier image.
             run(
                     qemuImg("rebase", "-u", "-f", "qcow2", "-F", "qcow2")
-                            .withArgs("-b", base.toString(), target.toString())
+                            .withArgs("-b", backingName, target.toString())
                             .toTool(),
                     _ -> {});
             return Files.size(target) > emptyImageBytes;

@@ -8,7 +8,6 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.channels.Channels;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.Optional;
@@ -58,9 +57,9 @@ public record ClonedImage(Path file, long diskBytes) {
         return dataOffset() + Math.ceilDiv(diskBytes, CLUSTER_BYTES) * CLUSTER_BYTES;
     }
 
-    /** Creates the file, without metadata. Throws if the file system cannot clone the disk. */
+    /** Fills the empty file, without metadata. Throws if the file system cannot clone the disk. */
     public void cloneFrom(Path disk, Consumer<ByteProgress> progress) throws IOException {
-        Files.createFile(file);
+
         cloneData(disk, 0, file, dataOffset(), progress);
     }
 

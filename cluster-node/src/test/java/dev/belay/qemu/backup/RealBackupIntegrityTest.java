@@ -54,6 +54,7 @@ class RealBackupIntegrityTest {
     private final ChangeMap changeMap;
     private int backupCount;
     private boolean isGuestWriting = true;
+    private String editWhileQueued = "";
 
     RealBackupIntegrityTest(@TempDir Path directory) throws IOException {
         this.directory = directory;
@@ -99,6 +100,7 @@ class RealBackupIntegrityTest {
                                 List.of(),
                                 List.of()));
         writer.assignSequenceNumber();
+        run(editWhileQueued.replace("NEW", writer.imagePath("root").getParent().toString()));
         new BackupDiskCopier(settings, writer, new ProgressStream(), () -> {})
                 .run(
                         List.of(
@@ -185,6 +187,28 @@ class RealBackupIntegrityTest {
                 .hasMessageContaining(reason);
         assertThatThrownBy(() -> restoreToSharedDisk(image)).hasMessageContaining(reason);
         assertThat(directory.resolve("restored.raw")).doesNotExist();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void linkInPlaceOfNewImageIsNotFollowed(boolean full) throws IOException {
+        backUp(true);
+        var secret = Files.readAllBytes(directory.resolve("secret"));
+        editWhileQueued = "ln -s $PWD/secret NEW/root.qcow2";
+
+        restoreToSharedDisk(imageOf(backUp(full)));
+
+        assertThat(directory.resolve("secret")).hasBinaryContent(secret);
+        assertThat(directory.resolve("restored.raw")).hasSameBinaryContentAs(changeMap.diskFile());
+    }
+
+    @Test
+    void linkInPlaceOfNewDirectoryFailsTheBackup() {
+        editWhileQueued = "mkdir other; rm -r NEW; ln -s $PWD/other NEW";
+
+        assertThatThrownBy(() -> backUp(true)).hasMessageContaining("not a real directory");
+
+        assertThat(directory.resolve("other")).isEmptyDirectory();
     }
 
     /** The first edit replaces the file, and the others rewrite it in place. */
