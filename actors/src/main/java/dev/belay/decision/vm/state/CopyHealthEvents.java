@@ -2,6 +2,8 @@ package dev.belay.decision.vm.state;
 
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 
@@ -36,9 +38,17 @@ final class CopyHealthEvents {
                     health.afterOrderlySplit(before.vm().upToDateServers());
             // Writes may have been in flight, and the next guest's map does not show this one's.
             case VmEvent.ReplicaEnded _, VmEvent.LossProved _ -> health.withEqual(List.of());
+            // A disk that was detached may be outdated on one server.
+            case VmEvent.SpecChanged(_, var spec)
+                    when !diskNames(before.spec()).containsAll(diskNames(spec)) ->
+                    health.withEqual(List.of());
             case VmEvent.VmReverted _ -> health.withoutCopies();
             case VmEvent.VmStarted _ -> health.withChosen(Optional.empty());
             default -> health;
         };
+    }
+
+    private static List<String> diskNames(VmSpec spec) {
+        return spec.disks().stream().map(DiskSpec::name).toList();
     }
 }

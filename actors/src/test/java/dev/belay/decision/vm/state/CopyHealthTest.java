@@ -28,6 +28,8 @@ import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.GuestProblem;
 import java.util.List;
 import java.util.Optional;
@@ -228,6 +230,23 @@ class CopyHealthTest {
                                         new VmEvent.ReplicaEnded(
                                                 NOW, ALPHA_REPLICA, "crashed", true))
                                 .equal())
+                .isEmpty();
+    }
+
+    @Test
+    void equalityDoesNotCoverDiskThatIsAttachedLater() {
+        var closed =
+                afterEvents(
+                        withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SOUND),
+                        new VmEvent.CopiesClosed(NOW));
+        var data = new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
+        var attached = closed.spec().withDisks(List.of(closed.spec().disks().getFirst(), data));
+
+        assertThat(
+                        CopyHealthEvents.apply(closed, new VmEvent.SpecChanged(NOW, closed.spec()))
+                                .equal())
+                .isEqualTo(SERVERS);
+        assertThat(CopyHealthEvents.apply(closed, new VmEvent.SpecChanged(NOW, attached)).equal())
                 .isEmpty();
     }
 
