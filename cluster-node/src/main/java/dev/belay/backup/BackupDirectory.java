@@ -325,7 +325,7 @@ public record BackupDirectory(Path path) {
         return imageNames().stream().filter(image -> !usedImages.contains(image)).toList();
     }
 
-    private static List<ObjectNode> backedUpDisks(ObjectNode spec) {
+    public static List<ObjectNode> backedUpDisks(ObjectNode spec) {
         return spec.path("disks")
                 .valueStream()
                 .filter(disk ->

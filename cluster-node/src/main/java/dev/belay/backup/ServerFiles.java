@@ -33,8 +33,9 @@ public record ServerFiles(ObjectNode spec, Predicate<String> isKnown) {
     }
 
     /**
-     * Returns false only if this machine shows that every user may read them. A file on the backup
-     * storage can name any other as its backing file, or become a link to it.
+     * Returns false only if this machine shows that every user may read them, or they only boot the
+     * guest. A file on the backup storage can name any other as its backing file, or become a link
+     * to it.
      */
     public boolean mayBePrivate(BackupDirectory backup) throws IOException {
         var storage = storageRoot(backup);
@@ -59,9 +60,12 @@ public record ServerFiles(ObjectNode spec, Predicate<String> isKnown) {
     private boolean mayBePrivate(String file, Path storage) {
         try {
             for (var part = Path.of(file); part != null; part = part.getParent()) {
-                if (part.toRealPath().startsWith(storage)) {
+                if (Files.exists(part) && part.toRealPath().startsWith(storage)) {
                     return true;
                 }
+            }
+            if (Files.notExists(Path.of(file))) {
+                return !isBootFile(file);
             }
             var real = Path.of(file).toRealPath();
             for (var part = real.getParent();
@@ -83,6 +87,16 @@ public record ServerFiles(ObjectNode spec, Predicate<String> isKnown) {
         var kernel = spec.path("kernel").asText();
         return kernel.startsWith("/")
                 && Path.of(kernel).toRealPath().resolveSibling("").equals(file.getParent());
+    }
+
+    /** A workstation lacks the kernel and its initrd, and must still be able to restore the VM. */
+    private boolean isBootFile(String file) {
+        var kernel = spec.path("kernel").asText();
+        return file.equals(kernel)
+                || (file.equals(spec.path("initrd").asText())
+                        && Path.of(file)
+                                .resolveSibling("")
+                                .equals(Path.of(kernel).resolveSibling("")));
     }
 
     private Stream<String> unknownFiles() {

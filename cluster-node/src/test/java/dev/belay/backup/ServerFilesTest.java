@@ -54,6 +54,23 @@ class ServerFilesTest {
     }
 
     @Test
+    void kernelAndInitrdBesideItNeedNotExistOnThisMachine() throws IOException {
+        var spec =
+                JsonNodeFactory.instance
+                        .objectNode()
+                        .put("kernel", "/missing/vmlinuz")
+                        .put("initrd", "/missing/initrd");
+        var files = new ServerFiles(spec, _ -> false);
+        assertThat(files.mayBePrivate(backup)).isFalse();
+
+        spec.put("initrd", "/missing/legs/db/root.raw");
+        assertThat(files.mayBePrivate(backup)).isTrue();
+
+        spec.put("kernel", target + "/vmlinuz").put("initrd", target + "/initrd");
+        assertThat(files.mayBePrivate(backup)).isTrue();
+    }
+
+    @Test
     void readableFileInPrivateDirectoryIsPrivate() throws IOException {
         var file = Files.createFile(directory.resolve("secret"));
         setPermissions(file, "rw-r--r--");

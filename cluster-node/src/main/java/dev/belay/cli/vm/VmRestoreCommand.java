@@ -17,6 +17,7 @@ import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
@@ -186,17 +187,29 @@ final class VmRestoreCommand extends VmSubcommand {
                 new ServerFiles(
                         spec, file -> originalVm.contains(TextNode.valueOf(file).toString()));
         if (!noStart && files.isAnyMissingHere()) {
-            // This ejects the ISOs that the servers lack too, and refuses other missing files.
-            createVm(session, "/vms?dryRun=true", spec);
+            ejectIsosThatServersLack(session, spec);
         }
         var warning = files.warning();
         if (!noStart && files.mayBePrivate(backup)) {
             throw new CliException(
                     warning.orElseThrow()
-                            + ". At least one is not readable by every user of this machine, or is on the backup storage. Nothing was changed.",
+                            + ". At least one is on the backup storage, is missing on this machine, or is not readable by all its users. Nothing was changed.",
                     "If they are right, restore with --no-start, and then start the VM.");
         }
         warning.ifPresent(text -> session.err().println("WARNING: " + text));
+    }
+
+    /** Throws if the servers lack another file. */
+    private void ejectIsosThatServersLack(Session session, ObjectNode spec)
+            throws InterruptedException {
+        // The disks may go to shared storage, so they need not fit on a server.
+        var trial = spec.deepCopy();
+        BackupDirectory.backedUpDisks(trial)
+                .forEach(disk -> disk.remove(List.of("image", "format")));
+        createVm(session, "/vms?dryRun=true", trial);
+        if (trial.has("cdroms")) {
+            spec.set("cdroms", trial.get("cdroms"));
+        }
     }
 
     /** Returns the specification with the disks that were put on shared storage, if any. */
