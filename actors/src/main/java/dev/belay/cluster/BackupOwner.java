@@ -51,14 +51,22 @@ public record BackupOwner(
         return damage.stream().mapToInt(BackupDamage::count).max().orElse(0);
     }
 
+    /** Snapshots do not count. */
     public boolean hasOnlyDamagedBackups() {
-        return damagedCount() >= Math.max(1, diskNamesByBackup.size());
+        long backupCount = Math.max(1, countBackupsBesidesSnapshots());
+        return damage.stream()
+                .anyMatch(known -> known.count() - known.snapshotCount() >= backupCount);
     }
 
     public boolean hasBackupBesidesSnapshots() {
+        return countBackupsBesidesSnapshots() > 0;
+    }
+
+    private long countBackupsBesidesSnapshots() {
         return diskNamesByBackup.keySet().stream()
-                .anyMatch(name ->
+                .filter(name ->
                         snapshots.stream()
-                                .noneMatch(snapshot -> snapshot.directory().endsWith("/" + name)));
+                                .noneMatch(snapshot -> snapshot.directory().endsWith("/" + name)))
+                .count();
     }
 }

@@ -12,10 +12,12 @@ import java.util.stream.Stream;
 /**
  * The damaged backups and snapshots of one VM, as one server lists them.
  *
+ * @param snapshotCount how many of them are snapshots
  * @param directory the oldest one, because the later ones of its chain only inherit its damage
  * @param problem what is wrong with that one
  */
-public record BackupDamage(ServerName server, int count, String directory, String problem) {
+public record BackupDamage(
+        ServerName server, int count, int snapshotCount, String directory, String problem) {
     /**
      * Returns the damage that is known after some servers have listed a VM's backups. What a silent
      * server has reported earlier still holds, unless it has left the cluster.
@@ -44,6 +46,10 @@ public record BackupDamage(ServerName server, int count, String directory, Strin
                         new BackupDamage(
                                 server,
                                 damaged.size(),
+                                (int)
+                                        damaged.stream()
+                                                .filter(backup -> backup.snapshot().isPresent())
+                                                .count(),
                                 oldest.directory(),
                                 oldest.problem().orElseThrow()));
     }

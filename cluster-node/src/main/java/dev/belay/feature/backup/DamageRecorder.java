@@ -13,6 +13,7 @@ import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.model.ServerName;
 import dev.belay.server.ServerQueryHandler;
+import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 
@@ -49,8 +50,18 @@ record DamageRecorder(ClusterReader reader, EntityRequests entities) {
     /** A share that is not mounted looks empty. The VM's next backup ends the doubt. */
     private static boolean mayBeUnmounted(
             BackupOwner owner, Map<ServerName, ServerQueryHandler.BackupsListed> replies) {
+        var listed = replies.values().stream().flatMap(reply -> reply.backups().stream()).toList();
         return owner.deletedAt().isEmpty()
-                && !owner.diskNamesByBackup().isEmpty()
-                && replies.values().stream().allMatch(reply -> reply.backups().isEmpty());
+                && listed.stream().allMatch(backup -> backup.snapshot().isPresent())
+                && owner.damage().stream()
+                        .map(damage -> Path.of(damage.directory()))
+                        .filter(damaged ->
+                                owner.diskNamesByBackup()
+                                        .containsKey(String.valueOf(damaged.getFileName())))
+                        .anyMatch(damaged ->
+                                listed.stream()
+                                        .noneMatch(snapshot ->
+                                                Path.of(snapshot.directory())
+                                                        .startsWith(damaged.resolveSibling(""))));
     }
 }

@@ -15,6 +15,7 @@ import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.status.Concern;
 import dev.belay.entity.Reply;
 import dev.belay.http.FakeCluster;
+import dev.belay.model.ListedBackup;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -28,6 +29,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +44,7 @@ class DamageAlertTest {
     private final DamageScanner scanner =
             new DamageScanner(cluster.backupHistory.owners(), catalog, () -> true);
     private boolean isServerUp = true;
+    private List<ListedBackup> snapshotsElsewhere = List.of();
 
     /** Lists the real files in the target directory. */
     private final class ListingServer implements ServerQueries {
@@ -55,7 +58,13 @@ class DamageAlertTest {
         public <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout) {
             return new LocalBackupStore()
                     .list(WEB, List.of("1"), List.of(target.toString()))
-                    .thenApply(backups -> (A) new ServerQueryHandler.BackupsListed(backups));
+                    .thenApply(backups ->
+                            (A)
+                                    new ServerQueryHandler.BackupsListed(
+                                            Stream.concat(
+                                                            backups.stream(),
+                                                            snapshotsElsewhere.stream())
+                                                    .toList()));
         }
 
         @Override
@@ -142,6 +151,18 @@ class DamageAlertTest {
         assertThat(concernsAfterListing()).hasSize(1);
 
         new BackupDirectory(target.resolve("web-1")).delete();
+        assertThat(concernsAfterListing()).hasSize(1);
+        snapshotsElsewhere =
+                List.of(
+                        new ListedBackup(
+                                "/snapshots/web-0",
+                                "",
+                                "",
+                                Optional.of("before"),
+                                1,
+                                Optional.empty(),
+                                Optional.empty(),
+                                Optional.empty()));
         assertThat(concernsAfterListing()).hasSize(1);
 
         save("web-2");

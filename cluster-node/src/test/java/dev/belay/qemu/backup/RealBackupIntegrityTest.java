@@ -100,7 +100,7 @@ class RealBackupIntegrityTest {
                                 List.of(),
                                 List.of()));
         writer.assignSequenceNumber();
-        run(editWhileQueued.replace("NEW", writer.imagePath("root").getParent().toString()));
+        run(editWhileQueued.replace("NEW", writer.finalPath() + BackupDirectory.UNFINISHED_SUFFIX));
         new BackupDiskCopier(settings, writer, new ProgressStream(), () -> {})
                 .run(
                         List.of(

@@ -578,7 +578,7 @@ class StoredTypesTest {
                         "id",
                         List.of(
                                 new BackupDamage(
-                                        ALPHA, 2, "/backup/web-1", "root.qcow2 is missing"))));
+                                        ALPHA, 2, 1, "/backup/web-1", "root.qcow2 is missing"))));
         samples.putAll(clusterFeatureSamples());
         samples.put("cluster.BackupLocked/1", lock);
         samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(TIMESTAMP, "1"));
