@@ -137,6 +137,7 @@ public final class QemuLab implements AutoCloseable {
                 .watchdog(writeWatchdogWrapper(dir, pathFromEnv("BELAY_LEASH")))
                 .serverName(server)
                 .pairs(pairSettings)
+                .copyCounterDir(Optional.of(dir.resolve("copy-counters")))
                 .build();
     }
 

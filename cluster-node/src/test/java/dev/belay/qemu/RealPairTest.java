@@ -4,12 +4,16 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Tool;
+import dev.belay.qemu.disk.CopyCounters;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
@@ -24,6 +28,7 @@ import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -688,6 +693,38 @@ class RealPairTest {
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             assertThat(lab.storedLineCount())
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
+        }
+    }
+
+    /** The kernel refuses to flush a device in the overlay's place. The retry then succeeds. */
+    @Test
+    void failedFlushAtTakeoverMakesCopySuspect() throws Exception {
+        new CopyCounters(lab.b.settings).enable();
+        try (var diskClient = startWritingInLockstep()) {
+            var overlay =
+                    new DiskCopyPaths(lab.b.settings)
+                            .activeOverlay(
+                                    lab.spec().name(),
+                                    lab.spec().disks().getFirst(),
+                                    lab.replicaId(2).epoch());
+            var moved = Files.move(overlay, overlay.resolveSibling("moved"));
+            Files.createSymbolicLink(overlay, Path.of("/dev/null"));
+
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
+
+            awaitEvent(
+                    lab.b,
+                    event ->
+                            event
+                                            instanceof
+                                            ReplicaEvent.CopyReported(_, VmInput.CopyChecked report)
+                                    && report.check().verdict() == CopyVerdict.SUSPECT);
+            Files.move(moved, overlay, StandardCopyOption.ATOMIC_MOVE);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
+            diskClient.awaitMoreReplies(10);
+            assertThat(overlay.resolveSibling("stamp.json"))
+                    .content()
+                    .contains("could not be flushed at a takeover");
         }
     }
 
