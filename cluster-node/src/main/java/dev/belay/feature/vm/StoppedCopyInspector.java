@@ -7,8 +7,10 @@ import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.os.BootClock;
 import dev.belay.replica.DiskCopyStatus;
@@ -23,7 +25,7 @@ import java.util.Optional;
  */
 public record StoppedCopyInspector(
         ClusterReader reader, EntityRequests entities, ServerQueries servers) {
-    /** Omits the servers that cannot tell. */
+    /** Records any damage in the cluster log, and omits the servers that cannot tell. */
     Map<ServerName, CopyCheck> inspect(Vm vm, Collection<ServerName> responsive) {
         var checks = new HashMap<ServerName, CopyCheck>();
         if (vm.spec().isMirrored()) {
@@ -33,7 +35,41 @@ public record StoppedCopyInspector(
                     .forEach((server, status) ->
                             checkOf(vm, status).ifPresent(check -> checks.put(server, check)));
         }
+        checks.forEach((server, check) -> recordIfDamaged(vm, server, check));
         return checks;
+    }
+
+    /** Reports in the name of the last replica there, so that whatever a real one reports wins. */
+    private void recordIfDamaged(Vm vm, ServerName server, CopyCheck check) {
+        var health = vm.copyHealth();
+        var host = reader.view().server(server);
+        if (check.verdict().isLost()
+                && health.checkOn(server).verdict() == CopyVerdict.SOUND
+                && host.isPresent()
+                && !hasStartedSince(vm)
+                && reader.supports(ClusterFeature.COPY_CHECKS)) {
+            var last = health.copyOn(server);
+            var replica =
+                    new ReplicaId(
+                            vm.spec().name(),
+                            last.map(CopyHealth.Copy::epoch).orElse(vm.epoch()),
+                            server,
+                            host.get().incarnation());
+            long sequence = last.map(CopyHealth.Copy::sequence).orElse(0L) + 1;
+            var _ =
+                    CopyComparer.send(
+                            entities,
+                            replica.vm(),
+                            new VmInput.CopyChecked(replica, sequence, check));
+        }
+    }
+
+    /** A sync may have begun during the inspection, and its target then looks incomplete. */
+    private boolean hasStartedSince(Vm vm) {
+        return reader.vms().stream()
+                .anyMatch(state ->
+                        state.name().equals(vm.spec().name())
+                                && state.vm().epoch().isAfter(vm.epoch()));
     }
 
     /** Inherited disks reach the VM's own directory only at its next start. */
@@ -51,17 +87,15 @@ public record StoppedCopyInspector(
                 : status.check();
     }
 
-    /** Also tells the operator about each copy that is not sound. */
+    /** Also tells the operator about each suspect copy. */
     public Map<ServerName, CopyCheck> inspectForBackup(Vm vm) {
         var checks = inspect(vm, servers.reachableServers());
         checks.forEach((server, check) -> {
-            if (check.verdict() != CopyVerdict.SOUND
+            if (check.verdict() == CopyVerdict.SUSPECT
                     && reader.supports(ClusterFeature.COPY_CHECKS)) {
                 var description =
-                        "A backup found the copy %s: %s. Starting the VM repairs it, if another copy is sound."
-                                .formatted(
-                                        check.verdict().isLost() ? "damaged" : "suspect",
-                                        check.reason());
+                        "A backup found the copy suspect: %s. The VM's next start prefers a sound copy."
+                                .formatted(check.reason());
                 var _ =
                         CopyComparer.send(
                                 entities,

@@ -85,6 +85,8 @@ final class CopyStamps {
     /** Changes nothing, so it must come before whatever does (safety rule 46). */
     CopyJudge.Evidence evidence(Path directory, VmName vm, List<String> disks, DiskHistory history)
             throws IOException {
+        // Read in the opposite order of writing, or a copy that is being stamped would look older.
+        long expectedCounter = counters.expected(vm, history);
         var stamp = read(directory);
         var evidence = new ArrayList<CopyJudge.Disk>();
         for (var disk : disks) {
@@ -100,7 +102,7 @@ final class CopyStamps {
         }
         return new CopyJudge.Evidence(
                 stamp,
-                counters.expected(vm, history),
+                expectedCounter,
                 Files.exists(directory.resolve(DiskCopyPaths.ROLLBACK_FILE)),
                 evidence);
     }
