@@ -10,7 +10,7 @@ import { bytes, conditions, gib, levels, plural, time } from './words.js';
 /** @import { Load, Page, VmLine } from './types.js' */
 
 /**
- * @typedef {VmLine & {load?: Load, backup?: string}} Row
+ * @typedef {VmLine & {load?: Load, backup?: string, hasDamagedBackup: boolean}} Row
  * @typedef {{label: string, key: (row: Row) => string | number, cell: (row: Row) => unknown, isNumber?: boolean}} Column
  */
 
@@ -23,6 +23,11 @@ const conditionOrder = Object.keys(conditions);
 /** The server also counts QEMU's own memory, which is not the guest's. */
 const usedBytes = (/** @type {Row} */ { load, memoryMiB }) => Math.min(load?.memoryBytes ?? 0, memoryMiB * MIB);
 
+function lastBackup(/** @type {Row} */ { name, backup, hasDamagedBackup }) {
+  const when = backup ? time(backup) : latest('backups/latest') ? 'never' : '';
+  return html`${when}${hasDamagedBackup ? html` <a href="#/vm/${name}/backups">✕ Damaged backups</a>` : nothing}`;
+}
+
 /** @type {Column[]} */
 const COLUMNS = [
   { label: 'Name', key: (vm) => vm.name, cell: (vm) => html`<a href="#/vm/${vm.name}"><b>${vm.name}</b></a>${vm.tags.map((tag) => html` <small class="tag">${tag}</small>`)}` },
@@ -32,7 +37,7 @@ const COLUMNS = [
   { label: 'Address', key: (vm) => vm.address ?? '', cell: (vm) => vm.address ?? '–' },
   { label: 'CPU', isNumber: true, key: (vm) => vm.load?.cpuPercent ?? -1, cell: (vm) => html`${vm.load ? `${Math.round(vm.load.cpuPercent)}% of ` : ''}${vm.cpus}` },
   { label: 'Memory', isNumber: true, key: usedBytes, cell: (vm) => html`${vm.load ? `${bytes(usedBytes(vm))} of ` : ''}${gib(vm.memoryMiB)}` },
-  { label: 'Last backup', key: (vm) => vm.backup ?? '', cell: (vm) => (vm.backup ? time(vm.backup) : latest('backups/latest') ? 'never' : '') },
+  { label: 'Last backup', key: (vm) => vm.backup ?? '', cell: lastBackup },
 ];
 
 let sorting = { column: COLUMNS[0], direction: 1 };
@@ -85,12 +90,14 @@ const select = (names) => ({ target }) => {
 
 export function view(/** @type {Page} */ { overview, me }) {
   const [load, backups] = [latest('load'), latest('backups/latest')];
+  const damaged = new Set(overview.status.concerns.map(({ id }) => id.match(/^backup-damage\/([^/]+)/)?.[1]));
   const rows = overview.vms
     .map((vm) => ({
       ...vm,
       address: vm.address ?? (mayOrder(me) ? guestAddress(vm) : null),
       load: vm.primary && load && Object.hasOwn(load.vms, vm.name) ? load.vms[vm.name] : undefined,
       backup: backups && Object.hasOwn(backups, vm.name) ? backups[vm.name] : undefined,
+      hasDamagedBackup: damaged.has(vm.name),
     }))
     .filter(isMatch).sort(compare);
   // An action must never reach a VM that the filter hides.

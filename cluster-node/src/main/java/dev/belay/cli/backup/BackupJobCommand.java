@@ -102,7 +102,7 @@ final class BackupJobCommand {
                     .put("vm", vm.path("vm").asText())
                     .put("saved", time(vm.at("/saved/began")))
                     .put("off-site", time(vm.at("/copied/ended")))
-                    .put("verified", time(vm.at("/verified/ended")))
+                    .put("due-checked", time(vm.at("/verified/ended")))
                     .put("next", time(vm.path("next")))
                     .put("note", note.orElse(vm.hasNonNull("next") ? "-" : "It has never run"));
         }
@@ -113,7 +113,7 @@ final class BackupJobCommand {
                 "vm",
                 "saved",
                 "off-site",
-                "verified",
+                "due-checked",
                 "next",
                 "note");
         session.println("");

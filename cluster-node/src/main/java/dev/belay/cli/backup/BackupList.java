@@ -83,7 +83,16 @@ public record BackupList(Session session) {
     public void removeDamaged(List<ObjectNode> backups) throws InterruptedException {
         var removed = ApiClient.MAPPER.createArrayNode();
         for (var row : selectDamaged(backups)) {
-            removed.add(remove(row).body());
+            try {
+                removed.add(remove(row).body());
+            } catch (CliException e) {
+                throw removed.isEmpty()
+                        ? e
+                        : new CliException(
+                                String.valueOf(e.getMessage())
+                                        .replace("Nothing was changed.", "It was kept."),
+                                e.hint());
+            }
             session.report("Removed " + directoryOrName(row));
         }
         session.println(

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Json;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecFields;
@@ -53,15 +54,15 @@ final class BackupParametersFactory {
      */
     static Set<String> directoriesInUse(ClusterReader reader) {
         return reader.vms().stream()
-                .flatMap(state ->
-                        Stream.concat(
-                                state.vm()
-                                        .diskHistory()
-                                        .withoutUnneededImages(state.spec())
-                                        .files(),
-                                laterFiles(state.vm())))
-                .map(path -> String.valueOf(Path.of(path).getParent()))
+                .flatMap(BackupParametersFactory::directoriesInUse)
                 .collect(toSet());
+    }
+
+    static Stream<String> directoriesInUse(VmState.Present state) {
+        return Stream.concat(
+                        state.vm().diskHistory().withoutUnneededImages(state.spec()).files(),
+                        laterFiles(state.vm()))
+                .map(path -> String.valueOf(Path.of(path).getParent()));
     }
 
     /**

@@ -190,14 +190,19 @@ record SnapshotResource(
         if (!backup.snapshot()) {
             BackupResource.requireAccessToAllVms(caller);
         }
-        if (!api.reader().isCaughtUp()
-                || BackupParametersFactory.directoriesInUse(api.reader())
-                        .contains(backup.directory())) {
+        if (!api.reader().isCaughtUp()) {
             throw conflict(
-                    "A VM may still have to start from '%s'.".formatted(backup.name()),
-                    "Start the reverted or cloned VM once, and try again.");
+                    "This node is still catching up on the cluster log.", "Try again in a moment.");
         }
-
+        for (var state : api.reader().vms()) {
+            if (BackupParametersFactory.directoriesInUse(state)
+                    .anyMatch(backup.directory()::equals)) {
+                throw conflict(
+                        "VM '%s' may still have to start from '%s'."
+                                .formatted(state.name(), backup.name()),
+                        "Start that VM once or delete it, and try again.");
+            }
+        }
         switch (backup.state()) {
             case SAVED -> deleteFiles(backup);
             case FAILED, MISSING -> {}
@@ -217,6 +222,10 @@ record SnapshotResource(
                     backup,
                     "Its files are gone, but the cluster did not confirm the removal",
                     "Try again.");
+        }
+        if (!owner.damage().isEmpty()) {
+            // Otherwise the removed backup would count as damaged until the next scan.
+            var _ = catalog.queryServers(owner);
         }
         return Responses.json(200, backup);
     }
