@@ -105,8 +105,6 @@ const WITHOUT_ROUTES = [
   [/ \(command line: [^)]*\)| \(see vm revert --undo\)|: --with-old-disks=\w+/g, ''],
   [/ with --allow-local| \(ip link add [^)]*\)|, or force the deletion with --force|, or set belay\.http\.token-file/g, ''],
   [/ with --(force|name)\b/g, ''],
-  // An option that stands for a second command gets its own button.
-  [/(belay vm start \S+) --from-outdated-copy, or --copy-on/g, '$1 --from-outdated-copy, or $1 --copy-on'],
 ];
 
 /** A sentence that is only of use in a terminal or a script. */

@@ -3,6 +3,7 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.explanation.CopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmRecovery;
 import dev.belay.decision.vm.placement.StartReadiness;
@@ -84,7 +85,8 @@ final class VmConcerns {
                         || view.shortages().containsKey(state.name())
                 ? "Free memory by stopping another VM, add a server, or stop this VM and give it less: belay vm change %s --memory <size>"
                         .formatted(state.name())
-                : "Check the VM's events: belay events " + state.name();
+                : CopyExplanation.damageRemedy(state)
+                        .orElse("Check the VM's events: belay events " + state.name());
     }
 
     /** Reports VMs whose definition was edited directly in libvirt, bypassing Belay. */

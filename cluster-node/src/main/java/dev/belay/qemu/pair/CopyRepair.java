@@ -152,7 +152,12 @@ public final class CopyRepair {
             }
         } finally {
             saved.describe()
-                    .ifPresent(text -> replica.copy().reportIncident(serverOf(Side.LOCAL), text));
+                    .ifPresent(text ->
+                            replica.copy()
+                                    .reportIncident(
+                                            serverOf(Side.LOCAL),
+                                            text
+                                                    + " Reboot the guest, because it may have cached the old data."));
             // A backup may hold the old data, so the next one must read these chunks again.
             replica.changes().markChanged(settings, ranges);
         }

@@ -73,7 +73,7 @@ public final class CopyExplanation {
                     "Do not stop the VM: only its running process still has the data. Belay rebuilds the copy once a second server can take a mirror.");
         }
         return Optional.of(
-                "%sCheck that the server's VM disk is mounted. Otherwise restore a backup, or choose a copy: belay vm start %s --from-outdated-copy, or --copy-on <server> to accept a damaged one."
+                "%sCheck that the server's VM disk is mounted. Otherwise restore a backup, or choose an outdated or damaged copy: belay vm start %s --copy-on <server>"
                         .formatted(inUse.isPresent() ? "Stop the VM. " : "", state.name()));
     }
 }
