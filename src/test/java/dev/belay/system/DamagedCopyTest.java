@@ -164,17 +164,24 @@ class DamagedCopyTest {
     }
 
     @Test
-    void waitsForOperatorWhenBothCopiesAreDamaged() throws IOException {
+    void waitsForOperatorWhenBothCopiesAreDamaged(@TempDir Path backups) throws IOException {
         var block = vm.writeBlock();
+        var backUp = "vm backup %s --keep 1 --full --to %s".formatted(vm.name(), backups);
+        cluster.belay(backUp);
         vm.stop();
         vm.on("alpha").truncate(0);
         vm.on("bravo").truncate(Files.size(vm.on("bravo").file()) - 512);
 
-        vm.start();
+        cluster.belay("vm disks " + vm.name());
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(vm.status().path("copies").findValuesAsText("verdict"))
                                 .containsExactly("DAMAGED", "DAMAGED"));
+        vm.start();
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.vm(vm.name()).toString())
+                                .contains("so the VM was not started there"));
         assertThat(cluster.overview()).contains("--copy-on");
         assertThat(cluster.lab().qemuProcesses(vm.name())).isEmpty();
         assertThat(vm.on("alpha").file()).isEmptyFile();
@@ -183,6 +190,17 @@ class DamagedCopyTest {
 
         vm.awaitProtected();
         vm.assertIntactEverywhere(block);
+        assertThat(cluster.overview()).contains("was started from a damaged disk copy");
+        cluster.belay(backUp);
+        assertThat(backups.toFile().list()).as("the trusted and the doubtful backup").hasSize(2);
+
+        cluster.belay("vm verify " + vm.name() + " --no-repair");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(cluster.overview())
+                                .doesNotContain("was started from a damaged disk copy"));
+        cluster.belay(backUp);
+        assertThat(backups.toFile().list()).hasSize(1);
     }
 
     @Test

@@ -61,7 +61,8 @@ record OutdatedCopyModel(World world, EntityRuntime runtime) {
                                 epoch,
                                 vm.epoch(),
                                 vm.spec(),
-                                true)));
+                                true,
+                                Optional.empty())));
         return firstEpoch.isPresent();
     }
 

@@ -107,17 +107,19 @@ public sealed interface VmInput {
      * @param baseEpoch the VM's epoch before the copy was checked
      * @param baseSpec the VM's spec before the copy was checked
      * @param acceptsAsIs whether to take the copy even if it is damaged or not outdated
+     * @param damage what is known to be wrong with the copy
      */
     record StartFromOutdatedCopy(
             ServerName server,
             Epoch firstEpoch,
             Epoch baseEpoch,
             VmSpec baseSpec,
-            @Since(5) boolean acceptsAsIs)
+            @Since(5) boolean acceptsAsIs,
+            @Since(5) Optional<String> damage)
             implements Request {
         public StartFromOutdatedCopy(
                 ServerName server, Epoch firstEpoch, Epoch baseEpoch, VmSpec baseSpec) {
-            this(server, firstEpoch, baseEpoch, baseSpec, false);
+            this(server, firstEpoch, baseEpoch, baseSpec, false, Optional.empty());
         }
     }
 

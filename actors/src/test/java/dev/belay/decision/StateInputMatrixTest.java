@@ -244,7 +244,13 @@ class StateInputMatrixTest {
                                     Optional.of(server),
                                     false)));
             inputs.add(
-                    new VmInput.StartFromOutdatedCopy(server, EPOCH_7, EPOCH_8, MIRROR_SPEC, true));
+                    new VmInput.StartFromOutdatedCopy(
+                            server,
+                            EPOCH_7,
+                            EPOCH_8,
+                            MIRROR_SPEC,
+                            true,
+                            Optional.of("it was emptied")));
         }
         inputs.add(new VmInput.CopyMustBeKept(ALPHA_REPLICA, BETA_REPLICA, "reason"));
         inputs.add(new VmInput.CopyIncident(1, BETA, "description"));

@@ -179,7 +179,12 @@ class WalkTest {
                                             .filter(_ -> random.nextBoolean())));
             case 3 ->
                     new VmInput.StartFromOutdatedCopy(
-                            replica.server(), vm.epoch(), vm.epoch(), vm.spec(), true);
+                            replica.server(),
+                            vm.epoch(),
+                            vm.epoch(),
+                            vm.spec(),
+                            true,
+                            Optional.of("it was emptied"));
             default ->
                     new VmInput.CopyChecked(
                             replica,

@@ -61,6 +61,9 @@ public final class BackupCopyRanking {
         }
         return health.dispute()
                 .filter(dispute -> dispute.loser().orElse(server).equals(server))
-                .map(_ -> "the VM's disk copies differ");
+                .map(_ -> "the VM's disk copies differ")
+                .or(() ->
+                        health.acceptedDamage()
+                                .map(_ -> "the VM was started from a damaged disk copy"));
     }
 }

@@ -22,7 +22,9 @@ public final class CopyConcerns {
     private CopyConcerns() {}
 
     public static List<Concern> of(Present state, Instant now) {
-        return Stream.concat(differences(state).stream(), damage(state, now).stream()).toList();
+        return Stream.of(differences(state), damage(state, now), acceptedDamage(state))
+                .flatMap(Optional::stream)
+                .toList();
     }
 
     public static Optional<Concern> differences(Present state) {
@@ -40,11 +42,30 @@ public final class CopyConcerns {
                                         : CopyExplanation.disputeRemedy(state.name(), dispute)));
     }
 
+    private static Optional<Concern> acceptedDamage(Present state) {
+        return state.vm()
+                .copyHealth()
+                .acceptedDamage()
+                .map(incident ->
+                        concern(
+                                "accepted-damage/" + state.name(),
+                                incident.at(),
+                                "%s was started from a damaged disk copy".formatted(state.name()),
+                                "On %s: %s New backups are doubtful, and retention keeps the last trusted one."
+                                        .formatted(incident.server(), incident.description()),
+                                "Check the guest's file systems and data, or restore a backup. If the data is right, confirm that: belay vm verify %s --no-repair"
+                                        .formatted(state.name())));
+    }
+
     private static Optional<Concern> damage(Present state, Instant now) {
         var health = state.vm().copyHealth();
         var incidents =
                 health.incidents().stream()
                         .filter(incident -> !incident.isAcknowledged())
+                        // The accepted damage has its own concern.
+                        .filter(incident ->
+                                health.acceptedDamage().stream()
+                                        .allMatch(accepted -> incident.at().isAfter(accepted.at())))
                         .filter(incident -> incident.at().plus(INCIDENT_DISPLAY_TIME).isAfter(now))
                         .toList();
         var unsound =

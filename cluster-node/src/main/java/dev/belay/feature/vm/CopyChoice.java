@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
@@ -58,8 +59,13 @@ record CopyChoice(OutdatedCopySurvey survey) {
         var vm = survey.state().vm();
         // A copy without records needs a first epoch that no other copy has. The choice skips one.
         var firstEpoch = survey.statusOn(copy.server()).firstEpoch().orElse(vm.epoch().next());
+        var damage =
+                survey.statusOn(copy.server())
+                        .check()
+                        .filter(check -> check.verdict().isLost())
+                        .map(CopyCheck::reason);
         return new VmInput.StartFromOutdatedCopy(
-                copy.server(), firstEpoch, vm.epoch(), vm.spec(), true);
+                copy.server(), firstEpoch, vm.epoch(), vm.spec(), true, damage);
     }
 
     private Copy describe(ServerName server) {
@@ -89,10 +95,10 @@ record CopyChoice(OutdatedCopySurvey survey) {
                 status.check()
                         .filter(check -> check.verdict() != CopyVerdict.SOUND)
                         .map(check ->
-                                " It is %s: %s."
-                                        .formatted(
-                                                check.verdict().isLost() ? "damaged" : "suspect",
-                                                check.reason()))
+                                (check.verdict().isLost()
+                                                ? " It is damaged: %s. Restoring a backup may lose less."
+                                                : " It is suspect: %s.")
+                                        .formatted(check.reason()))
                         .orElse(" It shows no sign of damage.");
         var age =
                 isUpToDate

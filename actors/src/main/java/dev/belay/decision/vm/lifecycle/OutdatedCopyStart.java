@@ -54,7 +54,11 @@ final class OutdatedCopyStart {
                                 .formatted(request.acceptsAsIs() ? "" : "outdated ", server))
                 .addEvent(
                         new VmEvent.OutdatedCopyChosen(
-                                builder.at(), server, request.firstEpoch(), request.acceptsAsIs()));
+                                builder.at(),
+                                server,
+                                request.firstEpoch(),
+                                request.acceptsAsIs(),
+                                request.damage()));
         return VmPlacement.placeOrStop(builder, List.of()).build();
     }
 }

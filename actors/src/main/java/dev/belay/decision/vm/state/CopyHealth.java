@@ -28,6 +28,7 @@ import java.util.stream.Stream;
  * @param trackedSince when the first report arrived
  * @param comparedAt when a comparison last reached the end of the disks
  * @param resumeAt where the unfinished comparison goes on
+ * @param acceptedDamage what was wrong with a copy that an operator chose, until one verifies it
  * @param incidents the latest ones, newest last
  */
 @RecordBuilder
@@ -40,6 +41,7 @@ public record CopyHealth(
         Optional<Instant> comparedAt,
         Optional<DiskPosition> resumeAt,
         Optional<Dispute> dispute,
+        Optional<Incident> acceptedDamage,
         List<Incident> incidents)
         implements CopyHealthBuilder.With {
     public static final CopyHealth UNKNOWN =
@@ -48,6 +50,7 @@ public record CopyHealth(
                     Optional.empty(),
                     List.of(),
                     List.of(),
+                    Optional.empty(),
                     Optional.empty(),
                     Optional.empty(),
                     Optional.empty(),
@@ -202,6 +205,7 @@ public record CopyHealth(
         return with().comparedAt(result.resumeAt().isEmpty() ? Optional.of(at) : comparedAt)
                 .resumeAt(result.resumeAt())
                 .dispute(Optional.of(updated).filter(_ -> !ranges.isEmpty()))
+                .acceptedDamage(acceptedDamage.filter(_ -> !result.isAllClear()))
                 .incidents(
                         result.isAllClear()
                                 ? incidents.stream().map(Incident::acknowledged).toList()
@@ -232,7 +236,20 @@ public record CopyHealth(
                 .with()
                 .copies(copy.stream().toList())
                 .chosen(Optional.of(server).filter(_ -> acceptsAsIs))
+                .acceptedDamage(acceptedDamage)
                 .build();
+    }
+
+    CopyHealth afterAccepting(Instant at, ServerName server, String damage) {
+        var incident =
+                new Incident(
+                        at.toEpochMilli(),
+                        at,
+                        server,
+                        "An operator chose this copy, although %s. The guest may have lost data."
+                                .formatted(damage),
+                        false);
+        return withIncident(incident).withAcceptedDamage(Optional.of(incident));
     }
 
     /** Forgets the copies, because the VM has disowned them. */

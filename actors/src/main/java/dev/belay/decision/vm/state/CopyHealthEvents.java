@@ -29,8 +29,10 @@ final class CopyHealthEvents {
             case VmEvent.LockstepReached reached -> health.afterSync(reached.secondary().server());
             case VmEvent.SoloGranted solo when syncsDisks && before instanceof Syncing ->
                     health.afterSync(solo.winner().server());
-            case VmEvent.OutdatedCopyChosen(_, var server, _, var acceptsAsIs) ->
-                    health.afterChoice(server, acceptsAsIs);
+            case VmEvent.OutdatedCopyChosen(var at, var server, _, var acceptsAsIs, var damage) ->
+                    damage.map(reason -> health.afterAccepting(at, server, reason))
+                            .orElse(health)
+                            .afterChoice(server, acceptsAsIs);
             case VmEvent.ComparisonCanceled _ -> health.withResumeAt(Optional.empty());
             case VmEvent.CopiesClosed _, VmEvent.LocalDisksOutdated _ ->
                     health.afterOrderlySplit(before.vm().upToDateServers());

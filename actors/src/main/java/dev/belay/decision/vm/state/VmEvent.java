@@ -91,12 +91,17 @@ public sealed interface VmEvent extends JournalEvent {
      *
      * @param firstEpoch the epoch in which that copy was created
      * @param acceptsAsIs whether the server must use the copy even if it is damaged
+     * @param damage what is known to be wrong with the copy
      */
     record OutdatedCopyChosen(
-            Instant at, ServerName server, Epoch firstEpoch, @Since(5) boolean acceptsAsIs)
+            Instant at,
+            ServerName server,
+            Epoch firstEpoch,
+            @Since(5) boolean acceptsAsIs,
+            @Since(5) Optional<String> damage)
             implements VmEvent {
         public OutdatedCopyChosen(Instant at, ServerName server, Epoch firstEpoch) {
-            this(at, server, firstEpoch, false);
+            this(at, server, firstEpoch, false, Optional.empty());
         }
     }
 

@@ -24,6 +24,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ReplicaId;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -114,7 +115,9 @@ class CopyPlacementTest {
         var stopped = withVerdicts(STOPPED, CopyVerdict.SOUND, CopyVerdict.DAMAGED);
         var spec = stopped.spec();
         var outdated = new VmInput.StartFromOutdatedCopy(BETA, EPOCH_8, EPOCH_8, spec);
-        var asIs = new VmInput.StartFromOutdatedCopy(BETA, EPOCH_8, EPOCH_8, spec, true);
+        var asIs =
+                new VmInput.StartFromOutdatedCopy(
+                        BETA, EPOCH_8, EPOCH_8, spec, true, Optional.of("it was emptied"));
 
         assertThat(afterInputs(stopped, outdated)).isEqualTo(stopped);
         var chosen = afterInputs(stopped, asIs);
@@ -128,5 +131,7 @@ class CopyPlacementTest {
                         new VmInput.Reserved(BETA, INCARNATION_1, replica.epoch()),
                         new VmInput.ReplicaStarted(replica, "", List.of()));
         assertThat(started.vm().diskHistoryFor(BETA).expectedCopy().isChosen()).isFalse();
+        assertThat(started.vm().copyHealth().acceptedDamage().orElseThrow().description())
+                .contains("it was emptied");
     }
 }

@@ -100,7 +100,10 @@ class CopyReportsTest {
     @Test
     void ignoresReportsAboutDisownedCopies() {
         var chosen =
-                afterEvents(STOPPED, new VmEvent.OutdatedCopyChosen(NOW, ALPHA, EPOCH_7, true));
+                afterEvents(
+                        STOPPED,
+                        new VmEvent.OutdatedCopyChosen(
+                                NOW, ALPHA, EPOCH_7, true, Optional.empty()));
 
         assertThat(
                         afterInputs(
