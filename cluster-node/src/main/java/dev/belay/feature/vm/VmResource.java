@@ -4,6 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.version.ClusterFeature;
+import dev.belay.decision.CopyCheck;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
@@ -362,7 +363,9 @@ public final class VmResource {
     static void requireCopyChecks(ClusterReader reader) {
         if (!reader.supports(ClusterFeature.COPY_CHECKS)) {
             throw ProblemException.conflict(
-                    "A copy can be chosen in this way only once the cluster's update has finished."
+                    ReplyAwaiter.asSentence(
+                                    reader.unsupportedReason(CopyCheck.sound(0))
+                                            .orElse("The cluster's update has not finished"))
                             + NOTHING_CHANGED,
                     "Update all nodes, and then run: belay update --finish");
         }
