@@ -115,7 +115,7 @@ public record DiskFileView(
                     case Present present -> present.vm().diskHistory().orphanedDisks();
                 },
                 state instanceof Present
-                        ? "Left by a revert (see vm revert --undo), restore, start from another copy or deleted VM '%s'"
+                        ? "Left by a revert (see vm revert --undo), restore, start from an outdated copy, choice of another copy, or deleted VM '%s'"
                         : "Orphaned by deleted VM '%s'");
     }
 
