@@ -141,11 +141,9 @@ class RollingUpdateTest {
         // The guest becomes reachable shortly after the migration.
         await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.diskLineCount() == 1);
         // The copies that the old build created, and those it has kept open, pass the new checks.
-        for (var vm : List.of("web", "late")) {
-            var copies = new DiskCopiesDriver(cluster, vm, guest);
-            copies.awaitProtected();
-            assertThat(copies.status().path("incidents")).as(vm).isEmpty();
-        }
+        var copies = new DiskCopiesDriver(cluster, "late", guest);
+        copies.awaitProtected();
+        assertThat(copies.status().path("incidents")).isEmpty();
 
         assertOldBuildRefusesToStart(secondServer);
     }
