@@ -18,13 +18,13 @@ import java.util.function.BooleanSupplier;
  * drive slows it down. All methods block.
  */
 public final class ThrottledComparison {
-    /** Even a guest that got no I/O at all during a slice would keep 94% of its speed. */
-    private static final int REST_FACTOR = 15;
+    /** Even a guest that got no I/O at all during a slice would keep 97% of its speed. */
+    private static final int REST_FACTOR = 31;
 
     /** Each report is an event in the cluster log, and a disk may differ everywhere. */
     private static final Duration MIN_REPORT_INTERVAL = Duration.ofMinutes(5);
 
-    private static final Duration TARGET_DURATION = Duration.ofMillis(500);
+    private static final Duration TARGET_DURATION = Duration.ofMillis(250);
     private static final long FIRST_SLICE_BYTES = 16L << 20;
 
     /** Holes take no time, so this limits the first slice with data after them. */
