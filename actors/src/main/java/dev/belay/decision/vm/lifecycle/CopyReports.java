@@ -42,17 +42,6 @@ final class CopyReports {
         };
     }
 
-    /** Call this before the mirror ends. Only a guest that shut down has no write in flight. */
-    static void onGuestEnded(VmDecisionBuilder builder, boolean hasShutDown) {
-        var vm = builder.vm();
-        if (hasShutDown
-                && vm.mirror().isPresent()
-                && vm.diskLender().isEmpty()
-                && vm.copyHealth().trackedSince().isPresent()) {
-            builder.addEvent(new VmEvent.CopiesClosed(builder.at()));
-        }
-    }
-
     private static Decision<VmEvent, VmAction> onChecked(
             VmDecisionBuilder builder, VmInput.CopyChecked report) {
         var replica = report.replicaId();

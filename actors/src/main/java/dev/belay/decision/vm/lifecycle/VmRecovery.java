@@ -167,7 +167,7 @@ public final class VmRecovery {
                         replicaId,
                         describeExit(cause, detail),
                         isFailure(cause, builder.vm().shouldRun())));
-        CopyReports.onGuestEnded(builder, cause == Cause.POWERED_OFF);
+        recordClosedCopies(builder, cause == Cause.POWERED_OFF);
         endMirror(builder, replicaId, "the VM has stopped");
         if (builder.vm().desired() == DesiredState.STOPPED || builder.vm().deleting()) {
             return VmPlacement.finishStop(
@@ -234,7 +234,7 @@ public final class VmRecovery {
         // A server reports a problem first if the guest ignored the request and had to be killed.
         boolean obeyedRequest =
                 cause == Cause.STOPPED && !stopping.kill() && stopping.vm().problem().isEmpty();
-        CopyReports.onGuestEnded(builder, obeyedRequest || cause == Cause.POWERED_OFF);
+        recordClosedCopies(builder, obeyedRequest || cause == Cause.POWERED_OFF);
         endMirror(builder, replicaId, "the VM has stopped");
         if (shouldStayStopped) {
             return VmPlacement.finishStop(
@@ -468,5 +468,16 @@ public final class VmRecovery {
                 .mirror()
                 .ifPresent(mirror -> builder.addAction(new VmAction.StopReplica(mirror, true)));
         return builder;
+    }
+
+    /** Call this before the mirror ends. Only a guest that shut down has no write in flight. */
+    private static void recordClosedCopies(VmDecisionBuilder builder, boolean hasShutDown) {
+        var vm = builder.vm();
+        if (hasShutDown
+                && vm.mirror().isPresent()
+                && vm.diskLender().isEmpty()
+                && vm.copyHealth().trackedSince().isPresent()) {
+            builder.addEvent(new VmEvent.CopiesClosed(builder.at()));
+        }
     }
 }
