@@ -147,7 +147,8 @@ public final class QemuLab implements AutoCloseable {
      * inside the sandbox, where it could not execute the real binary.
      */
     private static Path writeWatchdogWrapper(Path dir, Path watchdog) {
-        for (var library : List.of("belay-seek.so", "belay-pages.so", "belay-flash.so")) {
+        for (var library :
+                List.of("belay-seek.so", "belay-pages.so", "belay-flash.so", "belay-header.so")) {
             Tool.run(
                     DEFAULT_LEASE_DURATION,
                     List.of("cp", watchdog.resolveSibling(library).toString(), dir.toString()));

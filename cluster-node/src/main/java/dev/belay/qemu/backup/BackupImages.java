@@ -55,7 +55,7 @@ final class BackupImages {
                         .withArgs(
                                 "-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
         run(
-                convert.toTool(),
+                writing(target, convert),
                 status -> onBytesSaved.accept(status.processedBytes(dataMap.dataBytes())));
     }
 
@@ -129,13 +129,9 @@ final class BackupImages {
                                     ? ",cluster_size=4096"
                                     : "");
             var create =
-                    qemuImg("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
-                            .withArgs(
-                                    "-b",
-                                    backingName,
-                                    target.toString(),
-                                    Long.toString(dataMap.imageSize()));
-            run(create.toTool(), _ -> {});
+                    qemuImg("create", "-q", "-f", "qcow2", "-o", options)
+                            .withArgs(target.toString(), Long.toString(dataMap.imageSize()));
+            run(writing(target, create), _ -> {});
             long emptyImageBytes = Files.size(target);
             var targetOnDisk =
                     "json:"
@@ -148,9 +144,19 @@ final class BackupImages {
                                             "backing",
                                             source));
             run(
-                    qemuImg("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2")
-                            .withArgs("-b", earlierImage.qemuName(), targetOnDisk)
-                            .toTool(),
+                    writing(
+                            target,
+                            qemuImg(
+                                            "rebase",
+                                            "-p",
+                                            "-c",
+                                            "-t",
+                                            "writeback",
+                                            "-f",
+                                            "qcow2",
+                                            "-F",
+                                            "qcow2")
+                                    .withArgs("-b", earlierImage.qemuName(), targetOnDisk)),
                     status -> {
                         // qemu-img rebase reports progress as a fraction of the whole disk. Convert
                         // it to a fraction of the bytes to compare.
@@ -163,9 +169,10 @@ final class BackupImages {
                     });
             // The rebase has stored the temporary name of the earlier image.
             run(
-                    qemuImg("rebase", "-u", "-f", "qcow2", "-F", "qcow2")
-                            .withArgs("-b", backingName, target.toString())
-                            .toTool(),
+                    writing(
+                            target,
+                            qemuImg("rebase", "-u", "-f", "qcow2", "-F", "qcow2")
+                                    .withArgs("-b", backingName, target.toString())),
                     _ -> {});
             return Files.size(target) > emptyImageBytes;
         }
@@ -173,6 +180,22 @@ final class BackupImages {
 
     private QemuImgCommand qemuImg(String... arguments) {
         return QemuImgCommand.of(settings, arguments).withLowPriority("-n", "10");
+    }
+
+    /** Keeps the command from opening any file that the new image's header names (rule 50). */
+    Tool writing(Path image, QemuImgCommand command) throws IOException {
+        var library = settings.watchdog().resolveSibling("belay-header.so");
+        // The dynamic linker would only warn.
+        if (!Files.isReadable(library)) {
+            throw new IOException(library + " is missing. Install Belay again");
+        }
+        return command.toTool()
+                .withEnvironment(
+                        Map.of(
+                                "LD_PRELOAD",
+                                library.toString(),
+                                "BELAY_NEW_IMAGE",
+                                image.toString()));
     }
 
     private void run(Tool tool, Tool.Listener listener) throws IOException {

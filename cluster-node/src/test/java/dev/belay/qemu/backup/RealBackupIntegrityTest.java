@@ -26,6 +26,7 @@ import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageCheck;
 import dev.belay.qemu.image.ImageTruncationCheck;
+import dev.belay.qemu.image.QemuImgCommand;
 import dev.belay.qemu.storage.SharedDiskWriter;
 import dev.belay.replica.RemovalGuard;
 import dev.belay.replica.SharedDiskCopy;
@@ -286,6 +287,44 @@ class RealBackupIntegrityTest {
                 .isEqualTo(
                         qemuImg.dataBytes(
                                 TestBackups.DISK.withFormat("qcow2"), image.file().toString()));
+    }
+
+    /**
+     * The storage swaps the header after qemu-img has created the image, and before it opens it.
+     */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"-o data_file=$PWD/victim,data_file_raw=on", "-u -F raw -b $PWD/missing"})
+    void headerOfNewImageLeadsToNoOtherFile(String options) throws IOException {
+        run("$BELAY_QEMU_IMG create -f qcow2 %s new.qcow2 1M; cp secret victim".formatted(options));
+        var image = directory.resolve("new.qcow2");
+        var convert =
+                QemuImgCommand.of(
+                        settings,
+                        "convert",
+                        "-n",
+                        "-f",
+                        "raw",
+                        "-O",
+                        "qcow2",
+                        changeMap.diskFile().toString(),
+                        image.toString());
+
+        var result = new BackupImages(settings, () -> {}).writing(image, convert).run(_ -> {});
+
+        assertThat(result.output()).doesNotContain("missing");
+        assertThat(directory.resolve("victim")).hasSameBinaryContentAs(directory.resolve("secret"));
+    }
+
+    @Test
+    void diskThatBeginsWithQcow2HeaderIsSavedUnchanged() throws IOException {
+        isGuestWriting = false;
+        run(
+                "$BELAY_QEMU_IMG create -f qcow2 -u -F raw -b other inner 1M; dd if=inner of=root.raw conv=notrunc");
+
+        restoreToSharedDisk(imageOf(backUp(true)));
+
+        assertThat(directory.resolve("restored.raw")).hasSameBinaryContentAs(changeMap.diskFile());
     }
 
     @Test
