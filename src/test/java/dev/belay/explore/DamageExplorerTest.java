@@ -87,6 +87,16 @@ class DamageExplorerTest {
         assertHolds(steps);
     }
 
+    /** The report of the damage arrives only when the primary can no longer continue alone. */
+    @Test
+    void damagedSecondaryDoesNotTakeOver() {
+        var log =
+                assertHolds(
+                        "level system; damage; begin; run 4; hold CopyChecked; hold PeerLost; truncate web beta; run 3; power-off alpha; run 2; free CopyChecked; free PeerLost; run 20; power-on alpha; start alpha; run 60");
+
+        assertThat(log).contains("CopyChecked e2 DAMAGED: Lockstep", "-> Running e4 on alpha");
+    }
+
     @Test
     void suspectCopyDoesNotWaitForDeadPeer() {
         var steps = MIRRORED + EDIT_ALPHA + LOSE_BETA + START;

@@ -57,6 +57,7 @@ final class CopyInvariants {
         for (var event : events) {
             if (state instanceof VmState.Present present) {
                 notePlacement(world, vm, present, event);
+                checkTakeover(present, event);
             }
             state = VmEventHandler.apply(state, event);
         }
@@ -67,6 +68,18 @@ final class CopyInvariants {
                 && !after.vm().upToDateServers().containsAll(starting.vm().upToDateServers())) {
             throw new InvariantViolationException(
                     "a refusal outdates the other copy: " + failure.replicaId());
+        }
+    }
+
+    private static void checkTakeover(VmState.Present state, VmEvent event) {
+        var health = state.vm().copyHealth();
+        if (state instanceof VmState.Lockstep pair
+                && event instanceof VmEvent.SoloGranted solo
+                && solo.winner().equals(pair.secondary())
+                && health.checkOf(solo.winner()).verdict() == CopyVerdict.DAMAGED
+                && health.checkOf(solo.loser()).verdict() != CopyVerdict.DAMAGED) {
+            throw new InvariantViolationException(
+                    solo.winner() + " takes over with a damaged copy");
         }
     }
 
