@@ -153,6 +153,9 @@ class DamagedCopyTest {
 
         vm.awaitProtected();
         vm.awaitIncident(began, "bravo", "may be better than the one in use. It was set aside");
+        assertThat(vm.kept("bravo", "bad").getFirst().resolve("README"))
+                .content()
+                .contains("--copy-on bravo");
         vm.stop();
         Files.move(
                 vm.kept("bravo", "bad").getFirst().resolve("data.raw"),
@@ -173,15 +176,12 @@ class DamagedCopyTest {
         vm.on("bravo").truncate(Files.size(vm.on("bravo").file()) - 512);
 
         cluster.belay("vm disks " + vm.name());
-        await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(vm.status().path("copies").findValuesAsText("verdict"))
-                                .containsExactly("DAMAGED", "DAMAGED"));
-        vm.start();
-        await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(cluster.vm(vm.name()).toString())
-                                .contains("so the VM was not started there"));
+        awaitVerdicts("DAMAGED", "DAMAGED");
+        assertThat(vm.failing("vm start " + vm.name() + " --wait"))
+                .contains(
+                        "every up-to-date copy of its disks is damaged",
+                        "so the VM was not started there",
+                        "--copy-on");
         assertThat(cluster.overview()).contains("--copy-on");
         assertThat(cluster.lab().qemuProcesses(vm.name())).isEmpty();
         assertThat(vm.on("alpha").file()).isEmptyFile();
@@ -195,12 +195,39 @@ class DamagedCopyTest {
         assertThat(backups.toFile().list()).as("the trusted and the doubtful backup").hasSize(2);
 
         cluster.belay("vm verify " + vm.name() + " --no-repair");
+        assertThat(cluster.overview())
+                .as("equal copies say nothing about the data")
+                .contains("was started from a damaged disk copy");
+        vm.stop();
+        cluster.belay("vm confirm-data " + vm.name());
+        assertThat(vm.failing("vm confirm-data " + vm.name())).contains("no data to confirm");
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.overview())
                                 .doesNotContain("was started from a damaged disk copy"));
         cluster.belay(backUp);
         assertThat(backups.toFile().list()).hasSize(1);
+    }
+
+    @Test
+    void recordedDamageOfStoppedVmEndsWhenItsDirectoryIsBack() throws IOException {
+        vm.stop();
+        var directory = vm.on("alpha").file().getParent();
+        var elsewhere = Files.move(directory, directory.getParent().resolveSibling("unmounted"));
+        cluster.belay("vm disks " + vm.name());
+        awaitVerdicts("DAMAGED", "SOUND");
+
+        Files.move(elsewhere, directory);
+        cluster.belay("vm disks " + vm.name());
+
+        awaitVerdicts("SOUND", "SOUND");
+    }
+
+    private void awaitVerdicts(String... verdicts) {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(vm.status().path("copies").findValuesAsText("verdict"))
+                                .containsExactly(verdicts));
     }
 
     @Test

@@ -1,6 +1,7 @@
 package dev.belay.system;
 
 import static dev.belay.system.DiskCopiesDriver.BLOCK_BYTES;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -149,6 +150,37 @@ class DecayingDiskTest {
                     }
                     assertOtherVersionIsSaved(vm.primary(), offset);
                 });
+    }
+
+    @Test
+    void resyncAfterCrashSavesWhatItOverwritesWithoutAlert() throws IOException {
+        long offset = writeUnusedBlock(26);
+        var crashed = vm.primary();
+        var survivor = vm.peer();
+        var kept = vm.kept(survivor, "overwritten");
+        long epoch = cluster.epoch(vm.name());
+        vm.on(survivor).corrupt(offset, 512);
+        // The chunk has just been written, so the resync compares it.
+        vm.guest()
+                .runShell(
+                        "yes | dd of=/dev/vda bs=4096 count=1 seek=%d conv=fsync"
+                                .formatted(offset / 4096 + 1));
+
+        cluster.lab().cutPower(crashed);
+        cluster.awaitNewerEpoch(vm.name(), epoch, vm.guest());
+        cluster.lab().start(crashed);
+        vm.awaitProtected();
+
+        var saved = vm.on(survivor).file().resolveSibling("last-resync");
+        assertThat(Files.readAllLines(saved.resolve("data.ranges"))).contains(offset + " 512");
+        assertThat(
+                        new String(
+                                Files.readAllBytes(saved.resolve("data.raw")),
+                                (int) offset,
+                                512,
+                                UTF_8))
+                .isEqualTo("y\n".repeat(256));
+        assertThat(vm.kept(survivor, "overwritten")).isEqualTo(kept);
     }
 
     private void assertOtherVersionIsSaved(String decayed, long offset) {

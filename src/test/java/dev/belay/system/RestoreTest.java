@@ -126,7 +126,10 @@ class RestoreTest {
                         assertThat(cluster.overview())
                                 .contains("A backup of web is damaged", damaged.toString()));
 
-        runVmCommand("backups web --remove-damaged");
+        assertThatThrownBy(() -> runVmCommand("backups web --remove-damaged"))
+                .hasMessageContaining("add --yes");
+        assertThat(damaged).isDirectory();
+        runVmCommand("backups web --remove-damaged --yes");
         assertThat(damaged).doesNotExist();
         assertThat(List.of(intact, next)).allSatisfy(backup -> assertThat(backup).isDirectory());
         await().atMost(ClusterDriver.TIMEOUT)

@@ -3,6 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.backup.BackupDirectory;
 import dev.belay.lab.Lab;
 import dev.belay.programs.SharedDiskVm;
 import java.io.IOException;
@@ -101,6 +102,34 @@ class SharedFileBackupTest {
         cluster.awaitReachable(guest);
         assertThat(cluster.vm("mixed").at("/disks/0/kind").asText()).isEqualTo("MIRRORED");
         assertThat(guest.diskLineCount()).isEqualTo(latest);
+    }
+
+    @Test
+    void deletedVmIsRestoredToSharedStorageWithoutItsIso(@TempDir Path backups) throws IOException {
+        var original = createFile("installed.raw");
+        var iso = createFile("installer.raw");
+        lab.createVm(
+                "installed",
+                _ -> {
+                    var spec = SharedDiskVm.withoutGuest("installed", List.of(original));
+                    spec.putArray("cdroms").addObject().put("name", "cd").put("image", iso);
+                    return spec;
+                });
+        cluster.awaitRunning("installed");
+        cluster.belay("vm stop installed --kill --wait");
+        cluster.belay("vm backup installed --to " + backups);
+        cluster.deleteVm("installed");
+        Files.delete(Path.of(iso));
+
+        var output =
+                cluster.belay(
+                        "vm restore %s --storage %s --wait"
+                                .formatted(
+                                        BackupDirectory.listIn(backups).getFirst().path(),
+                                        lab.sharedDirectory()));
+
+        assertThat(output).contains("empty CD drives");
+        assertThat(diskPath("installed")).startsWith(lab.sharedDirectory() + "/installed-disk0-");
     }
 
     @Test

@@ -172,7 +172,8 @@ record CopyCheckModel(World world, ServerModel server, int vm) {
                         counter,
                         Map.of(ServerCopy.DISK_NAME, file.identity()),
                         suspicion,
-                        Optional.empty()));
+                        Optional.empty(),
+                        false));
         copy.localCounter = counter;
         report(replica, finding.toCheck(counter));
     }

@@ -46,6 +46,11 @@ public record BackupOwner(
         return currentDisks.stream().filter(disk -> !savedDisks.contains(disk)).toList();
     }
 
+    /** Returns whether the backup in this directory is on record, and has not been removed. */
+    public boolean hasBackup(String directory) {
+        return diskNamesByBackup.containsKey(directory.substring(directory.lastIndexOf('/') + 1));
+    }
+
     /** Servers that share the storage list the same backups, so this is a lower bound. */
     public int damagedCount() {
         return damage.stream().mapToInt(BackupDamage::count).max().orElse(0);

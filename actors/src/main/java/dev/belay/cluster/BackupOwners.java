@@ -1,6 +1,7 @@
 package dev.belay.cluster;
 
 import dev.belay.decision.backup.BackupDamage;
+import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.SnapshotRecord;
@@ -157,6 +158,13 @@ public final class BackupOwners {
      */
     public synchronized Optional<BackupOwner> findByName(VmName name) {
         return latestVm(name).map(this::toOwner);
+    }
+
+    /** Returns whether the attempt has made a backup of the VM that is no longer on record. */
+    public boolean isRemoved(VmName name, Optional<BackupPlan.BackupAttempt> attempt) {
+        return attempt.flatMap(BackupPlan.BackupAttempt::directory)
+                .flatMap(directory -> findByName(name).map(owner -> !owner.hasBackup(directory)))
+                .orElse(false);
     }
 
     /** Returns when the VM's newest remaining backup was completed. Snapshots do not count. */

@@ -350,6 +350,9 @@ public sealed interface VmInput {
     /** Scheduled comparisons are turned off on the VM's server. */
     record ComparisonsDisabled() implements CopyReport {}
 
+    /** An operator vouches for the data of a VM that was started from a damaged copy. */
+    record ConfirmData() implements CopyReport {}
+
     /**
      * Something that the operator should know about this server's copy, in full sentences.
      *

@@ -86,6 +86,27 @@ class BackupOwnersTest {
     }
 
     @Test
+    void attemptIsMarkedOnceItsBackupIsRemoved() {
+        givenDeletedVmWithBackup(SPEC);
+        var attempt =
+                Optional.of(
+                        new BackupPlan.BackupAttempt(
+                                EVENT_TIME, EVENT_TIME, Optional.of("/b/web-1"), ""));
+        assertThat(owners.isRemoved(WEB, attempt)).isFalse();
+
+        owners.apply(
+                new BackupPlanEvent.BackupRemoved(
+                        EVENT_TIME,
+                        WEB,
+                        owners.findByName(WEB).orElseThrow().id(),
+                        "web-1",
+                        "/b/web-1"));
+
+        assertThat(owners.isRemoved(WEB, attempt)).isTrue();
+        assertThat(owners.isRemoved(WEB, Optional.empty())).isFalse();
+    }
+
+    @Test
     void restoredVmKeepsBackups() {
         givenDeletedVmWithBackup(SPEC);
         createVm(SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2"))));

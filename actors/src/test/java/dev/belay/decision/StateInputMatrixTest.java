@@ -255,6 +255,7 @@ class StateInputMatrixTest {
         inputs.add(new VmInput.CopyMustBeKept(ALPHA_REPLICA, BETA_REPLICA, "reason"));
         inputs.add(new VmInput.CopyIncident(1, BETA, "description"));
         inputs.add(new VmInput.ComparisonsDisabled());
+        inputs.add(new VmInput.ConfirmData());
         return inputs;
     }
 

@@ -11,7 +11,7 @@ import { plural, time } from './words.js';
 /**
  * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null}} Target
  * @typedef {{began: string, ended: string, remark: string} | null} Attempt
- * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number}} VmResult
+ * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean}} VmResult
  * @typedef {{name: string, target: string, tag: string | null, everyHours: number, at: string, zone: string,
  *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, vms: VmResult[]}} Job
  * @typedef {{vm: string, hasBackup: boolean, reason: string}} MissingVm
@@ -60,15 +60,16 @@ const jobItem = (job, targets, me) => item(
 /** Failures are always shown. */
 function results(/** @type {VmResult[]} */ vms) {
   if (vms.length <= SHOWN) return vms.map(resultLine);
-  const failures = vms.filter(({ failed, copyFailed, verifyFailed, damaged }) => failed || copyFailed || verifyFailed || damaged);
-  return html`${failures.map(resultLine)}<details><summary>${vms.filter(({ saved }) => saved).length} of ${plural(vms.length, 'VM')} saved</summary>
+  const failures = vms.filter(({ failed, copyFailed, verifyFailed, damaged, savedRemoved }) => failed || copyFailed || verifyFailed || damaged || savedRemoved);
+  return html`${failures.map(resultLine)}<details><summary>${vms.filter(({ saved, savedRemoved }) => saved && !savedRemoved).length} of ${plural(vms.length, 'VM')} saved</summary>
     ${vms.filter((vm) => !failures.includes(vm)).map(resultLine)}</details>`;
 }
 
-const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
+const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
   ${saved ? `saved ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}${verified ? `, due backups checked ${time(verified.ended)}` : ''}.
   ${failed ? html`<span class="refusal">✕ Failed: ${explain(failed.remark)}</span>` : nothing}
   ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${explain(copyFailed.remark)}</span>` : nothing}
+  ${savedRemoved ? html`<span class="refusal">✕ That backup was removed</span>` : nothing}
   ${damaged ? html`<span class="refusal">✕ ${plural(damaged, 'damaged backup')}</span>` : nothing}
   ${verifyFailed ? html`<span class="refusal">✕ Verification failed: ${explain(verifyFailed.remark)}</span>` : nothing}</div>`;
 

@@ -35,7 +35,7 @@ import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
  * @property {(answer: any) => unknown} [result] shows the answer instead of closing the dialog
  */
 
-/** @type {?{order: Order, isSent?: boolean, problem?: Problem, result?: unknown}} */
+/** @type {?{order: Order, chosen: Values, isSent?: boolean, problem?: Problem, result?: unknown}} */
 let shown = null;
 
 const isDangerous = (/** @type {Order} */ order) => order.isDangerous ?? order.method === 'DELETE';
@@ -53,7 +53,7 @@ export function ask(/** @type {Order} */ order) {
   // A remedy in one dialog may open another, which must not inherit its fields.
   shown = null;
   redraw();
-  shown = { order };
+  shown = { order, chosen: {} };
   redraw();
   const element = document.querySelector('dialog');
   if (!element?.open) element?.showModal();
@@ -101,7 +101,14 @@ const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>
 
 function control(/** @type {Input} */ { name, now = '', choices, type, placeholder = '', isRequired, isFixed }) {
   if (choices) {
-    return html`<select name=${name} ?required=${isRequired}>${choices().map(([value, label]) => html`<option value=${value} ?selected=${value === now}>${label}</option>`)}</select>`;
+    // The list may change while it is shown, and its elements are reused by position. The selection must follow its value.
+    const chosen = shown?.chosen ?? {};
+    const choose = (/** @type {Event} */ event) => {
+      chosen[name] = /** @type {HTMLSelectElement} */ (event.target).value;
+      redraw();
+    };
+    return html`<select name=${name} ?required=${isRequired} @change=${choose}>
+      ${choices().map(([value, label]) => html`<option value=${value} .selected=${value === (chosen[name] ?? now)}>${label}</option>`)}</select>`;
   }
   return type === 'lines' ? html`<textarea name=${name} rows="4" spellcheck="false" placeholder=${placeholder} ?required=${isRequired} .value=${now}></textarea>`
     : html`<input name=${name} type=${type ?? 'text'} value=${now} placeholder=${placeholder} ?required=${isRequired} ?disabled=${isFixed}

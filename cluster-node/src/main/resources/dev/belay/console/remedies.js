@@ -4,7 +4,7 @@ import { clusterOrders, serverOrders } from './cluster-actions.js';
 import { cluster } from './cluster.js';
 import { html } from './lit-html.js';
 import { mayOrder } from './ui.js';
-import { buttonFor, discardPending, power, startFromCopy, verify } from './vm-actions.js';
+import { buttonFor, confirmData, discardPending, power, startFromCopy, verify } from './vm-actions.js';
 import { time } from './words.js';
 /** @import { Order } from './orders.js' */
 /** @import { Overview } from './types.js' */
@@ -90,6 +90,7 @@ const REMEDIES = {
     : onVm(options.includes('--copy-on') ? startFromCopy : power.start, name)),
   'vm stop': (name, options) => onVm(options.includes('--kill') ? power.powerOff : power.shutDown, name),
   'vm terminal': (name) => link('Serial console', name ? `terminal/${name}` : 'vms'),
+  'vm confirm-data': (name) => onVm(confirmData, name),
   'vm verify': (name, options) => onVm((vm) => verify(vm, options.includes('--copy-on')), name),
   'what-if': (name) => link('What if', `what-if/${name || cluster.answers?.overview.nodes[0].name}`),
 };

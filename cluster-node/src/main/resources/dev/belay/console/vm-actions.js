@@ -72,13 +72,17 @@ function repairChoices(name, mustChoose) {
   const overview = cluster.answers?.overview;
   const { primary, secondary } = overview?.vms.find((vm) => vm.name === name) ?? {};
   if (!primary || !secondary) return [];
-  // The order by name keeps the selection on its server if the two swap roles.
-  return [primary, secondary].sort().map((server) => [
-    // A cluster refuses copyOn until its update is final, but can always repair from the primary.
-    server === primary && !mustChoose ? 'repair=true' : `${new URLSearchParams({ copyOn: server })}`,
-    `Repair from the copy on ${server}${server === primary ? ', where the VM runs' : ''}`,
-  ]);
+  const fromServer = [primary, secondary].sort().map((server) =>
+    [`${new URLSearchParams({ copyOn: server })}`, `Repair from the copy on ${server}${server === primary ? ', where the VM runs' : ''}`]);
+  // A cluster refuses copyOn until its update is final.
+  return mustChoose ? fromServer : [['repair=true', 'Repair from the sound copy, or else from the VM\'s own'], ...fromServer];
 }
+
+/** @type {(name: string) => Order} */
+export const confirmData = (name) => ({
+  label: 'Confirm data', title: `Is the data of ${name} right?`, path: `vms/${name}/confirm-data`, isDangerous: true,
+  text: 'Check the file systems and data in the guest first. New backups are then trusted again, so retention may remove those from before the damage.',
+});
 
 /** The servers are asked about their copies only while the dialog is open. @type {(name: string) => Order} */
 export const startFromCopy = (name) => {

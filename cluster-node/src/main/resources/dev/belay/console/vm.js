@@ -60,11 +60,12 @@ function summary({ overview, me, vm, failovers }, line) {
 }
 
 /** Shows nothing for copies that never had a fault. @type {(name: string, diskCopies: DiskCopies) => unknown} */
-function copyFindings(name, { differingBytes, differingServers, copies, incidents }) {
+function copyFindings(name, { differingBytes, differingServers, firstDifference, copies, incidents }) {
   const rows = [
     ...(differingServers.length ? [item(
       `The copies on ${differingServers.join(' and ')} differ`,
-      html`In at least ${bytes(differingBytes)}. ${explain(`To choose the copy that wins, run: belay vm verify ${name} --copy-on <server>`)}`,
+      html`In at least ${bytes(differingBytes)}${firstDifference ? `, first in disk '${firstDifference.disk}' at offset ${firstDifference.offset}` : ''}.
+        ${explain(`To choose the copy that wins, run: belay vm verify ${name} --copy-on <server>`)}`,
     )] : []),
     ...copies.filter((copy) => copy.verdict !== 'SOUND').map(({ server, upToDate, verdict, reason }) =>
       item(`The ${upToDate ? '' : 'outdated '}copy on ${server} is ${verdict === 'SUSPECT' ? 'suspect' : 'damaged'}`, reason)),

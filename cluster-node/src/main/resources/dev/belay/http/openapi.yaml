@@ -454,7 +454,7 @@ paths:
       description: >-
         The response streams JSON lines: percent for progress, then either done with the result, or error. Closing the
         connection cancels the comparison. A repair rewrites unreadable sectors from the other copy. Where both copies
-        are readable but differ, the one on the VM's own server wins, unless copyOn names the other. What is overwritten
+        are readable but differ, the one that copyOn names wins, or else the sound one, or else the VM's own. What is overwritten
         is saved first. The VM is unprotected during a repair that needs a resync. The outcome is recorded in the VM's
         diskCopies.
       parameters:
@@ -463,6 +463,22 @@ paths:
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/VerifyStep'}}}}
         '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/confirm-data:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: confirmVmData
+      x-role: operator
+      summary: Vouch for the data of a VM that was started from a damaged disk copy
+      description: New backups are trusted again, so retention may remove those from before the damage.
+      responses:
+        '202': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -2577,7 +2593,7 @@ components:
     BackupPlan:
       type: object
       description: 'For to, keep, at and zone, see DailyBackup'
-      required: [vm, to, keep, at, zone, next, saved, failed]
+      required: [vm, to, keep, at, zone, next, saved, failed, savedRemoved]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         to: {type: string}
@@ -2587,6 +2603,7 @@ components:
         next: {type: string, format: date-time, description: Time of the next attempt. In the past while that backup is running or queued}
         saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest complete scheduled backup, or null if there is none yet'}
         failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt, if it failed'}
+        savedRemoved: {type: boolean, description: 'Whether the backup in saved is no longer on record, as after its removal'}
     BackupTargetSettings:
       type: object
       required: [directory]
@@ -2634,7 +2651,7 @@ components:
         verifyEveryDays: {type: integer, format: int32}
     BackupJobResult:
       type: object
-      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged]
+      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         next: {type: string, nullable: true, format: date-time, description: Null until the VM has run}
@@ -2645,6 +2662,7 @@ components:
         verified: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest daily run that verified the backups that were due. Damage shows in the list of backups'}
         verifyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to verify, if it could not be completed'}
         damaged: {type: integer, description: 'How many backups and snapshots of the VM are known to be damaged, whichever job made them'}
+        savedRemoved: {type: boolean, description: 'Whether the backup in saved is no longer on record, as after its removal'}
     CatalogEntry:
       type: object
       required: [vm, deleted, backups]
@@ -3069,14 +3087,23 @@ components:
       type: object
       nullable: true
       description: What the cluster log records about the copies of a VM's mirrored disks. Nothing is recorded until the update from 0.4.0 is final
-      required: [comparedAt, comparing, differingBytes, differingServers, copies, incidents]
+      required: [comparedAt, comparing, differingBytes, differingServers, firstDifference, remedy, copies, incidents]
       properties:
         comparedAt: {type: string, format: date-time, nullable: true, description: 'When a scheduled or requested comparison last reached the end of the disks, whatever it found. Null if none has'}
         comparing: {type: boolean, description: 'Whether a scheduled comparison has begun, but not ended. It may be waiting for its turn, or for the VM to run with both copies'}
         differingBytes: {type: integer, format: int64, description: A lower bound for the differences that are not repaired yet}
         differingServers: {type: array, items: {type: string}, description: 'The two servers between whose copies an operator must choose, or none. The first was running the VM at the comparison'}
+        firstDifference: {allOf: [{$ref: '#/components/schemas/DiskPlace'}], description: Where the differences that are not repaired yet begin}
+        remedy: {type: string, nullable: true, description: 'What to do if every up-to-date copy is lost, so that Belay cannot repair it'}
         copies: {type: array, items: {$ref: '#/components/schemas/DiskCopy'}, description: The last report of each server that has made one}
         incidents: {type: array, items: {$ref: '#/components/schemas/DiskCopyIncident'}, description: 'The last ten, oldest first'}
+    DiskPlace:
+      type: object
+      nullable: true
+      required: [disk, offset]
+      properties:
+        disk: {type: string}
+        offset: {type: integer, format: int64, description: In bytes}
     DiskCopy:
       type: object
       required: [server, upToDate, verdict, reason]
@@ -3093,7 +3120,7 @@ components:
         at: {type: string, format: date-time}
         server: {type: string, description: The server whose copy it concerns}
         description: {type: string}
-        acknowledged: {type: boolean, description: Whether a later verifyVm has found nothing}
+        acknowledged: {type: boolean, description: 'Whether a later verifyVm has found nothing, or confirmVmData has settled it'}
     OutdatedCopies:
       type: object
       required: [refusal, copies]

@@ -153,6 +153,7 @@ class OpenApiTest {
                 Arguments.of("DiskFile", DiskFileView.class),
                 Arguments.of("DiskCopies", DiskCopiesView.class),
                 Arguments.of("DiskCopy", DiskCopiesView.Copy.class),
+                Arguments.of("DiskPlace", DiskCopiesView.Place.class),
                 Arguments.of("DiskCopyIncident", DiskCopiesView.Incident.class),
                 Arguments.of("BackupPlan", BackupPlanResource.BackupPlanView.class),
                 Arguments.of("BackupTarget", BackupJobResource.TargetView.class),

@@ -11,14 +11,16 @@ import java.util.Optional;
  * @param disks each disk's file, by disk name
  * @param suspicion why the copy is suspect, until a sync or an operator ends that
  * @param damage what happened to the copy while it was open. The files may no longer show it
+ * @param isOnlyUnlinked whether that damage left the open files intact
  */
 public record CopyStamp(
         long counter,
         Map<String, FileIdentity> disks,
         Optional<String> suspicion,
-        Optional<String> damage) {
+        Optional<String> damage,
+        boolean isOnlyUnlinked) {
     public static final CopyStamp NONE =
-            new CopyStamp(0, Map.of(), Optional.empty(), Optional.empty());
+            new CopyStamp(0, Map.of(), Optional.empty(), Optional.empty(), false);
 
     public record FileIdentity(long inode, long size) {}
 
@@ -27,18 +29,22 @@ public record CopyStamp(
     }
 
     public CopyStamp withCounter(long newCounter) {
-        return new CopyStamp(newCounter, disks, suspicion, damage);
+        return new CopyStamp(newCounter, disks, suspicion, damage, isOnlyUnlinked);
     }
 
     public CopyStamp withDisks(Map<String, FileIdentity> newDisks) {
-        return new CopyStamp(counter, newDisks, suspicion, damage);
+        return new CopyStamp(counter, newDisks, suspicion, damage, isOnlyUnlinked);
     }
 
     public CopyStamp withSuspicion(Optional<String> newSuspicion) {
-        return new CopyStamp(counter, disks, newSuspicion, damage);
+        return new CopyStamp(counter, disks, newSuspicion, damage, isOnlyUnlinked);
     }
 
     public CopyStamp withDamage(Optional<String> newDamage) {
-        return new CopyStamp(counter, disks, suspicion, newDamage);
+        return new CopyStamp(counter, disks, suspicion, newDamage, false);
+    }
+
+    public CopyStamp withUnlinkedFile(String reason) {
+        return new CopyStamp(counter, disks, suspicion, Optional.of(reason), true);
     }
 }

@@ -53,7 +53,7 @@ public final class CopyConcerns {
                                 "%s was started from a damaged disk copy".formatted(state.name()),
                                 "On %s: %s New backups are doubtful, and retention keeps the last trusted one."
                                         .formatted(incident.server(), incident.description()),
-                                "Check the guest's file systems and data, or restore a backup. If the data is right, confirm that: belay vm verify %s --no-repair"
+                                "Check the guest's file systems and data, or restore a backup. If the data is right, confirm that: belay vm confirm-data %s"
                                         .formatted(state.name())));
     }
 

@@ -90,6 +90,10 @@ final class BackupJobCommand {
                                                     "DAMAGED BACKUPS. See: belay vm backups "
                                                             + vm.path("vm").asText())
                                             .filter(_ -> vm.path("damaged").asInt() > 0),
+                                    Optional.of(
+                                                    "THE LATEST BACKUP WAS REMOVED. See: belay vm backups "
+                                                            + vm.path("vm").asText())
+                                            .filter(_ -> vm.path("savedRemoved").asBoolean()),
                                     remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
                                     remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
                                     remark(vm, "copied", "Off-site copy: ")

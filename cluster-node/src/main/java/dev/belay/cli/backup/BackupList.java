@@ -80,9 +80,20 @@ public record BackupList(Session session) {
     }
 
     /** Removes the listed backups and snapshots that are damaged, and prints which. */
-    public void removeDamaged(List<ObjectNode> backups) throws InterruptedException {
+    public void removeDamaged(List<ObjectNode> backups, boolean skipConfirmation)
+            throws InterruptedException {
+        var damaged = selectDamaged(backups);
+        if (!damaged.isEmpty() && !skipConfirmation) {
+            damaged.forEach(row ->
+                    session.report(
+                            "%s: %s"
+                                    .formatted(
+                                            directoryOrName(row), row.path("problem").asText())));
+            session.requireConfirmation(
+                    "Remove %d damaged backup(s) for good?".formatted(damaged.size()));
+        }
         var removed = ApiClient.MAPPER.createArrayNode();
-        for (var row : selectDamaged(backups)) {
+        for (var row : damaged) {
             try {
                 removed.add(remove(row).body());
             } catch (CliException e) {

@@ -35,8 +35,13 @@ final class VmBackupsCommand extends VmSubcommand {
     @Option(
             names = "--remove-damaged",
             description =
-                    "Remove the VM's backups and snapshots that are listed as damaged. This cannot be undone")
+                    "Remove the VM's backups and snapshots that are listed as damaged. Lists them, and asks first")
     private boolean removesDamaged;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "With --remove-damaged: do not ask for confirmation")
+    private boolean skipConfirmation;
 
     @Spec private CommandSpec commandSpec;
 
@@ -56,7 +61,7 @@ final class VmBackupsCommand extends VmSubcommand {
                                 ? backupList.listForDeletedVms(vmName)
                                 : backupList.listForVm(vmName.get());
                 if (removesDamaged) {
-                    backupList.removeDamaged(backups);
+                    backupList.removeDamaged(backups, skipConfirmation);
                 } else {
                     backupList.print(backups, false, false);
                 }
@@ -102,6 +107,9 @@ final class VmBackupsCommand extends VmSubcommand {
         }
         if (!schedule.hasNonNull("saved")) {
             return "-";
+        }
+        if (schedule.path("savedRemoved").asBoolean()) {
+            return "completed, but that backup was removed";
         }
         var duration =
                 Duration.between(

@@ -70,8 +70,11 @@ final class VmOutput {
         }
         if (copies.path("differingBytes").asLong() > 0) {
             parts.add(
-                    "they differ in at least %d bytes"
-                            .formatted(copies.path("differingBytes").asLong()));
+                    "they differ in at least %d bytes, first in disk '%s' at offset %d"
+                            .formatted(
+                                    copies.path("differingBytes").asLong(),
+                                    copies.at("/firstDifference/disk").asText(),
+                                    copies.at("/firstDifference/offset").asLong()));
         }
         for (var copy : copies.path("copies")) {
             if (copy.path("reason").isTextual()) {

@@ -23,6 +23,7 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
         var startedAt = TimeMark.now();
         var lastExplanation = "";
         var elapsedAtLastReport = Duration.ZERO;
+        long firstEpoch = Long.MAX_VALUE;
         while (true) {
             var response =
                     session.client()
@@ -34,6 +35,10 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
             // A possibly stale response must not end the wait.
             if (targetStates.contains(state) && condition.test(response) && response.isUpToDate()) {
                 return response;
+            }
+            firstEpoch = Math.min(firstEpoch, response.body().path("epoch").asLong());
+            if (!targetStates.contains("Stopped")) {
+                requireUsableCopy(response, firstEpoch);
             }
             var elapsed = startedAt.elapsed();
             boolean isCopying = response.body().hasNonNull("transfer");
@@ -62,6 +67,23 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
                                 + vmName);
             }
             Thread.sleep(POLL_INTERVAL);
+        }
+    }
+
+    /**
+     * The record of damage may be outdated, so each of the two servers gets a start attempt first.
+     */
+    private void requireUsableCopy(Response response, long firstEpoch) {
+        var vm = VmStatus.of(response.body());
+        var remedy = response.body().at("/diskCopies/remedy");
+        if (remedy.isTextual()
+                && response.isUpToDate()
+                && Set.of("Waiting", "BackingOff").contains(vm.state())
+                && response.body().path("epoch").asLong() >= firstEpoch + 2) {
+            throw new CliException(
+                    "VM '%s' cannot start, because every up-to-date copy of its disks is damaged. Belay keeps trying. %s"
+                            .formatted(vmName, vm.explanation()),
+                    remedy.asText());
         }
     }
 

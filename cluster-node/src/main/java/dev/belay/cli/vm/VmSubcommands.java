@@ -28,6 +28,7 @@ public final class VmSubcommands {
                     AdoptionCommands.Adopt.class,
                     AdoptionCommands.Release.class,
                     VmVerifyCommand.class,
+                    VmConfirmDataCommand.class,
                     VmAddressesCommand.class,
                     VmScreenCommand.class,
                     VmScreenshotCommand.class,

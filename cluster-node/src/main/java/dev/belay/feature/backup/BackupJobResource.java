@@ -65,6 +65,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
      * @param copied the latest complete off-site copy
      * @param verified when the backups that were due were last verified
      * @param damaged how many of the VM's backups and snapshots are known to be damaged
+     * @param savedRemoved whether the latest backup is no longer on record
      */
     public record VmResultView(
             VmName vm,
@@ -75,7 +76,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
             Optional<BackupAttempt> copyFailed,
             Optional<BackupAttempt> verified,
             Optional<BackupAttempt> verifyFailed,
-            int damaged) {}
+            int damaged,
+            boolean savedRemoved) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -254,6 +256,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                 copies.flatMap(Attempts::lastFailure),
                 verifications.flatMap(Attempts::lastSuccess),
                 verifications.flatMap(Attempts::lastFailure),
-                history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0));
+                history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0),
+                history.owners().isRemoved(vm.name(), backups.flatMap(Attempts::lastSuccess)));
     }
 }

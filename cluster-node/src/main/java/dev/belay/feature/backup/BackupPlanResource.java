@@ -53,8 +53,9 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
             String zone,
             @WireName("next") Instant nextAttemptAt,
             @WireName("saved") Optional<BackupAttempt> lastSuccess,
-            @WireName("failed") Optional<BackupAttempt> lastFailure) {
-        static BackupPlanView of(BackupPlan plan, Instant now) {
+            @WireName("failed") Optional<BackupAttempt> lastFailure,
+            boolean savedRemoved) {
+        static BackupPlanView of(BackupPlan plan, BackupOwners owners, Instant now) {
             var schedule = plan.schedule();
             return new BackupPlanView(
                     plan.vm(),
@@ -64,7 +65,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                     schedule.zone(),
                     plan.nextAttemptAt(now),
                     plan.lastSuccess(),
-                    plan.lastFailure());
+                    plan.lastFailure(),
+                    owners.isRemoved(plan.vm(), plan.lastSuccess()));
         }
     }
 
@@ -185,7 +187,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                         owners.isScheduleLeftByUnrelatedVm(plan.vm())
                                 ? BackupPlan.of(plan.vm(), plan.schedule(), plan.createdAt())
                                 : plan)
-                .map(plan -> BackupPlanView.of(plan, now))
+                .map(plan -> BackupPlanView.of(plan, owners, now))
                 .toList();
     }
 }

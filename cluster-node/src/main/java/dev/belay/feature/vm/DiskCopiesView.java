@@ -1,8 +1,9 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.vm.explanation.CopyExplanation;
 import dev.belay.decision.vm.state.CopyHealth;
-import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.List;
@@ -15,6 +16,8 @@ import java.util.Optional;
  * @param comparing whether a scheduled comparison has begun, but not ended
  * @param differingBytes a lower bound for the differences that are not repaired yet
  * @param differingServers the two servers between whose copies an operator must choose, or none
+ * @param firstDifference where the recorded differences begin
+ * @param remedy what to do if every up-to-date copy is lost
  * @param incidents newest last
  */
 public record DiskCopiesView(
@@ -22,8 +25,12 @@ public record DiskCopiesView(
         boolean comparing,
         long differingBytes,
         List<ServerName> differingServers,
+        Optional<Place> firstDifference,
+        Optional<String> remedy,
         List<Copy> copies,
         List<Incident> incidents) {
+    public record Place(String disk, long offset) {}
+
     public record Copy(
             ServerName server, boolean upToDate, CopyVerdict verdict, Optional<String> reason) {}
 
@@ -32,7 +39,8 @@ public record DiskCopiesView(
             Instant at, ServerName server, String description, boolean acknowledged) {}
 
     /** Returns empty for a VM without mirrored disks. */
-    public static Optional<DiskCopiesView> of(Vm vm) {
+    public static Optional<DiskCopiesView> of(VmState.Present state) {
+        var vm = state.vm();
         var health = vm.copyHealth();
         return Optional.of(
                         new DiskCopiesView(
@@ -43,6 +51,10 @@ public record DiskCopiesView(
                                         .filter(dispute -> dispute.loser().isEmpty())
                                         .map(CopyHealth.Dispute::servers)
                                         .orElse(List.of()),
+                                health.dispute()
+                                        .map(dispute -> dispute.ranges().getFirst())
+                                        .map(range -> new Place(range.disk(), range.offset())),
+                                CopyExplanation.damageRemedy(state),
                                 health.copies().stream()
                                         .map(copy ->
                                                 new Copy(

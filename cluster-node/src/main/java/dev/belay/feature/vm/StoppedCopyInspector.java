@@ -25,7 +25,7 @@ import java.util.Optional;
  */
 public record StoppedCopyInspector(
         ClusterReader reader, EntityRequests entities, ServerQueries servers) {
-    /** Records any damage in the cluster log, and omits the servers that cannot tell. */
+    /** Records any damage or its end in the cluster log, and omits the servers that cannot tell. */
     Map<ServerName, CopyCheck> inspect(Vm vm, Collection<ServerName> responsive) {
         var checks = new HashMap<ServerName, CopyCheck>();
         if (vm.spec().isMirrored()) {
@@ -35,16 +35,19 @@ public record StoppedCopyInspector(
                     .forEach((server, status) ->
                             checkOf(vm, status).ifPresent(check -> checks.put(server, check)));
         }
-        checks.forEach((server, check) -> recordIfDamaged(vm, server, check));
+        checks.forEach((server, check) -> recordIfDamageChanged(vm, server, check));
         return checks;
     }
 
     /** Reports in the name of the last replica there, so that whatever a real one reports wins. */
-    private void recordIfDamaged(Vm vm, ServerName server, CopyCheck check) {
+    private void recordIfDamageChanged(Vm vm, ServerName server, CopyCheck check) {
         var health = vm.copyHealth();
         var host = reader.view().server(server);
-        if (check.verdict().isLost()
-                && health.checkOn(server).verdict() == CopyVerdict.SOUND
+        var recorded = health.checkOn(server).verdict();
+        // A disk that was only unmounted is back. A suspicion must stay on record until a sync.
+        boolean hasChanged =
+                check.verdict().isLost() ? recorded == CopyVerdict.SOUND : recorded.isLost();
+        if (hasChanged
                 && host.isPresent()
                 && !hasStartedSince(vm)
                 && reader.supports(ClusterFeature.COPY_CHECKS)) {

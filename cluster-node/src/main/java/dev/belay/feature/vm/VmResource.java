@@ -135,6 +135,9 @@ public final class VmResource {
                 "discardPendingChanges",
                 (vm, request) -> resourceFor.apply(request).discardPending(vm, request));
         routes.onWithPathParameter(
+                "confirmVmData",
+                (vm, request) -> resourceFor.apply(request).confirmData(vm, request));
+        routes.onWithPathParameter(
                 "renameVm", (vm, request) -> resourceFor.apply(request).rename(vm, request));
         routes.onWithPathParameter(
                 "deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
@@ -221,6 +224,12 @@ public final class VmResource {
     private HttpResponse discardPending(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         return changeHandler.discardPending(requireCurrent(parseName(name)));
+    }
+
+    private HttpResponse confirmData(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        requireCopyChecks(reader);
+        return submitAndRespond(name, new VmInput.ConfirmData());
     }
 
     private HttpResponse rename(String name, HttpRequest request) {

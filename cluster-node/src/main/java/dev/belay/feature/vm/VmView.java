@@ -158,7 +158,7 @@ public record VmView(
                         vm.failoverCount(),
                         vm.consecutiveFailures(),
                         vm.deleting(),
-                        DiskCopiesView.of(vm),
+                        DiskCopiesView.of(state),
                         Optional.of(vm.requestedSpec()),
                         FieldChange.between(spec, vm.requestedSpec()),
                         List.of())

@@ -51,6 +51,7 @@ public final class DiskCopyFiles {
     private final DiskCopyPaths paths;
     private final DiskCopyMarkers markers;
     private final QemuImg qemuImg;
+    private final KeptCopies keptCopies;
     private final DiskCopyCreator creator;
     private final UefiFiles uefi;
     private final FormerVmDisks formerVmDisks;
@@ -74,6 +75,7 @@ public final class DiskCopyFiles {
         this.markers = new DiskCopyMarkers(paths);
         this.qemuImg = new QemuImg(settings, monitor);
         this.uefi = settings.uefiFiles();
+        this.keptCopies = new KeptCopies(paths, qemuImg, settings.serverName());
         this.creator =
                 new DiskCopyCreator(paths, markers, qemuImg, ImportedDisks.of(settings), monitor);
         this.formerVmDisks = new FormerVmDisks(paths, markers, this::mergeAllOverlays);
@@ -388,7 +390,7 @@ public final class DiskCopyFiles {
         }
         var names = mirroredDiskNames(spec);
         var admission = CopyAdmission.judgeTarget(paths, stamps, vm, names, history);
-        var keptCopies = new KeptCopies(paths, qemuImg);
+
         boolean savesOverwritten =
                 admission.clearForSync(
                         epoch, names, IntactDisks.holdsData(paths.directory(vm)), keptCopies);

@@ -30,6 +30,7 @@ public final class DiskCopyPaths {
     static final String INTACT_DISKS_FILE = "intact";
     static final String ROLLBACK_FILE = "was-set-back";
     static final String STAMP_FILE = "stamp.json";
+    static final String LAST_RESYNC_DIRECTORY = "last-resync";
 
     private static final String COPY_SUFFIX = ".raw";
     private static final String PARTIAL_SUFFIX = ".new";
@@ -317,6 +318,7 @@ public final class DiskCopyPaths {
                 Files.deleteIfExists(file);
             }
         }
+        SavedSectors.delete(directory.resolve(LAST_RESYNC_DIRECTORY));
         Files.deleteIfExists(directory.resolve(STAMP_FILE));
         for (var file : metadataFiles(directory)) {
             Files.deleteIfExists(file);

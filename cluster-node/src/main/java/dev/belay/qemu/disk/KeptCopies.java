@@ -33,8 +33,10 @@ final class KeptCopies {
 
     private final DiskCopyPaths paths;
     private final QemuImg qemuImg;
+    private final String server;
 
-    KeptCopies(DiskCopyPaths paths, QemuImg qemuImg) {
+    KeptCopies(DiskCopyPaths paths, QemuImg qemuImg, String server) {
+        this.server = server;
         this.paths = paths;
         this.qemuImg = qemuImg;
     }
@@ -48,8 +50,8 @@ final class KeptCopies {
         var directory =
                 create(
                         paths.keptDirectory(vm, epoch, "bad"),
-                        "Set aside, because the copy of VM '%s' %s\n\nTo use it after all:\n1. Stop the VM. Unless all its disks are here, let the rebuild finish first.\n2. Delete %s/mark.json, if it exists.\n3. Move the files from here to %3$s.\n4. Run: belay vm start %1$s --copy-on <server>\n"
-                                .formatted(vm, cause, paths.directory(vm)));
+                        "Set aside, because the copy of VM '%s' %s\n\nTo use it after all:\n1. Stop the VM. Unless all its disks are here, let the rebuild finish first.\n2. Delete %s/mark.json, if it exists.\n3. Move the files from here to %3$s.\n4. Run: belay vm start %1$s --copy-on %4$s\n"
+                                .formatted(vm, cause, paths.directory(vm), server));
         var unmerged =
                 DiskCopyMarkers.readMarker(paths.directory(vm))
                         .filter(marker -> marker.kind() == Marker.Kind.UNMERGED_OVERLAY);

@@ -116,9 +116,14 @@ public final class OpenCopy {
         if (found.isPresent()) {
             copy.durable = found.get().withCounter(counter);
         }
-        // The stamp also calls an unlinked copy damaged, but its open files are still good.
         if (copy.openDisks().stream().anyMatch(OpenCopy::isUnlinked)) {
-            copy.stamp = copy.stamp.withDamage(Optional.empty());
+            // The stamp also calls an unlinked copy damaged, but its open files are still good.
+            if (stamp.isOnlyUnlinked()) {
+                copy.stamp = copy.stamp.withDamage(Optional.empty());
+            }
+            if (hasLostStamp || found.filter(older -> older.counter() < counter).isPresent()) {
+                copy.markSuspect("what was known about it was lost with its stamp");
+            }
         }
         return copy;
     }
@@ -278,8 +283,8 @@ public final class OpenCopy {
                 stamp = change.apply(withSizesOf(files));
             }
             var wanted =
-                    finding.verdict().isLost()
-                            ? stamp.withDamage(Optional.of(finding.reason()))
+                    finding.verdict() == CopyVerdict.UNLINKED
+                            ? stamp.withUnlinkedFile(finding.reason())
                             : stamp;
             boolean isDirectoryGone = finding.verdict() == CopyVerdict.UNLINKED && found.isEmpty();
             if (!isDirectoryGone && !found.equals(Optional.of(wanted))) {

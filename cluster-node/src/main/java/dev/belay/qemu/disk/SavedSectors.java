@@ -20,46 +20,88 @@ import java.util.TreeSet;
  * Nothing is created until there is something to save. All methods block.
  */
 public final class SavedSectors {
+    /** Far above what is in flight at a crash. More means that the other copy was outdated. */
+    private static final long MAX_RESYNC_BYTES = 256L << 20;
+
+    private static final String STEPS =
+            """
+            stop the VM. Then run this here for each DISK, and start the VM with
+            'belay vm start %1$s --copy-on %2$s'. It undoes any later writes to these sectors.
+
+            while read -r offset length; do
+              dd if=DISK.raw of=%3$s/DISK.raw bs=1M skip="$offset" seek="$offset" count="$length" \\
+                iflag=skip_bytes,count_bytes oflag=seek_bytes conv=notrunc status=none
+            done < DISK.ranges
+            """;
+
     private final Path directory;
     private final String note;
     private final ServerName localServer;
+    private final boolean isRequired;
     private final Set<String> unflushedDisks = new TreeSet<>();
     private long bytes;
+    private boolean isFull;
+
+    private SavedSectors(Path directory, String note, ServerName localServer, boolean isRequired) {
+        this.directory = directory;
+        this.note = note;
+        this.localServer = localServer;
+        this.isRequired = isRequired;
+    }
 
     /**
-     * Creates an empty set.
+     * Returns an empty set that is kept until an operator removes it.
      *
      * @param owner the server whose copy is overwritten
      */
-    public SavedSectors(QemuSettings settings, ReplicaId localReplica, ServerName owner) {
-        localServer = localReplica.server();
-        directory =
+    public static SavedSectors forRepair(QemuSettings settings, ReplicaId local, ServerName owner) {
+        return new SavedSectors(
+                new DiskCopyPaths(settings).keptDirectory(local.vm(), local.epoch(), "overwritten"),
+                "Only the sectors of VM '%s' that a repair overwrote on %s\n\nTo put them back, "
+                                .formatted(local.vm(), owner)
+                        + STEPS.formatted(local.vm(), local.server(), "../" + local.vm()),
+                local.server(),
+                true);
+    }
+
+    /** Returns an empty set that replaces the VM's previous one, and that never fails for space. */
+    public static SavedSectors forResync(QemuSettings settings, ReplicaId local, ServerName owner) {
+        return new SavedSectors(
                 new DiskCopyPaths(settings)
-                        .keptDirectory(localReplica.vm(), localReplica.epoch(), "overwritten");
-        note =
+                        .directory(local.vm())
+                        .resolve(DiskCopyPaths.LAST_RESYNC_DIRECTORY),
                 """
-                Only the sectors of VM '%1$s' that a repair overwrote on %2$s
+                Sectors of VM '%s' that a resync overwrote on %s, at most %d MiB
 
-                To put them back, stop the VM. Then run this here for each DISK, and start the VM with
-                'belay vm start %1$s --copy-on %3$s'. It undoes any later writes to these sectors.
-
-                while read -r offset length; do
-                  dd if=DISK.raw of=../%1$s/DISK.raw bs=1M skip="$offset" seek="$offset" count="$length" \\
-                    iflag=skip_bytes,count_bytes oflag=seek_bytes conv=notrunc status=none
-                done < DISK.ranges
+                Most hold writes that were in flight at a crash, and putting those back harms the guest.
+                Leave only the lines in DISK.ranges whose data is corrupt in the guest. To put these back,
                 """
-                        .formatted(localReplica.vm(), owner, localServer);
+                                .formatted(local.vm(), owner, MAX_RESYNC_BYTES >> 20)
+                        + STEPS.formatted(local.vm(), local.server(), ".."),
+                local.server(),
+                false);
+    }
+
+    /** Returns whether further sectors are dropped, which only a set {@link #forResync} does. */
+    public boolean isFull() {
+        return isFull;
     }
 
     /** The data is durable only after {@link #flush}. */
     public void add(String disk, long offset, byte[] data) throws IOException {
-        if (!KeptCopies.hasRoom(directory.resolveSibling(""), data.length)) {
+        boolean hasRoom = KeptCopies.hasRoom(directory.resolveSibling(""), data.length);
+        if (isRequired && !hasRoom) {
             throw new HypervisorException(
                     "%s on %s has no room to save the data that the repair would overwrite. Free up space there. To give that data up instead, delete the losing copy's file"
                             .formatted(directory.resolveSibling(""), localServer),
                     true);
         }
+        isFull |= !isRequired && (!hasRoom || bytes + data.length > MAX_RESYNC_BYTES);
+        if (isFull) {
+            return;
+        }
         if (bytes == 0) {
+            delete(directory);
             var _ = KeptCopies.create(directory, note);
         }
         try (var file =
@@ -91,13 +133,20 @@ public final class SavedSectors {
 
     /** Deletes the files. Call this only if nothing has been overwritten. */
     public void discard() throws IOException {
+        if (bytes > 0 || isRequired) {
+            delete(directory);
+        }
+        bytes = 0;
+    }
+
+    static void delete(Path directory) throws IOException {
         for (var disk : DiskCopyPaths.diskNames(directory)) {
+            Files.deleteIfExists(directory.resolve(disk + KeptCopies.RANGES_SUFFIX));
             Files.delete(DiskCopyPaths.diskFile(directory, disk));
-            KeptCopies.onDiskRemoved(directory, disk);
         }
         Files.deleteIfExists(directory.resolve(KeptCopies.NOTE_FILE));
-        Files.deleteIfExists(directory);
-        bytes = 0;
+        // Leave unknown files alone.
+        var _ = directory.toFile().delete();
     }
 
     /** Tells the operator what was saved, or returns empty if nothing was. */

@@ -10,7 +10,6 @@ import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.IntactDisks;
 import dev.belay.qemu.disk.NbdClient;
-import dev.belay.qemu.disk.SavedSectors;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.CopyPair.Side;
 import dev.belay.qemu.replica.ChangeTracker;
@@ -24,7 +23,6 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
@@ -122,35 +120,15 @@ final class SyncGuard {
             requireExplained(differences);
         }
         rewriteUnreadableSectors(differences.unreadable(), selector);
+        var saver =
+                new SyncSaver(
+                        settings, replica, peer, peerAddress, target, progress, throwIfAborted);
         if (needsComparison()) {
-            saveOverwritten(differences.chunks(), "", progress);
+            saver.saveAll(differences.chunks(), "");
         } else if (target.wasEqual()) {
-            saveUnexplained(differences.chunks(), progress);
-        }
-    }
-
-    /** Either drive may have changed these sectors, and the sync cannot wait for an operator. */
-    private void saveUnexplained(Map<Integer, ChunkSet> differing, SyncProgressTracker progress)
-            throws IOException {
-        var unexplained = new TreeMap<Integer, ChunkSet>();
-        ChangeTracker.mapsOf(settings, replica.spec())
-                .forEach((diskIndex, map) ->
-                        map.recentChanges()
-                                .ifPresent(written -> {
-                                    var chunks = chunksOf(differing, diskIndex);
-                                    chunks.andNot(written.toBitSet());
-                                    if (!chunks.isEmpty()) {
-                                        unexplained.put(
-                                                diskIndex,
-                                                new ChunkSet(written.diskSize(), chunks));
-                                    }
-                                }));
-        if (!unexplained.isEmpty()) {
-            saveOverwritten(
-                    unexplained,
-                    "The copies differed where the guest had not written. Belay cannot tell which drive is at fault, and kept the data in use on %s. "
-                            .formatted(replica.replicaId().server()),
-                    progress);
+            saver.saveAfterOrderlySplit(differences.chunks());
+        } else if (!target.disks().isEmpty() && replica.copy().isTracked()) {
+            saver.saveAfterCrash(differences.chunks(), selector.get().sourceChanges());
         }
     }
 
@@ -283,52 +261,6 @@ final class SyncGuard {
                 && map.recentChanges()
                         .filter(written -> !written.contains(piece.range().offset()))
                         .isPresent();
-    }
-
-    private void saveOverwritten(
-            Map<Integer, ChunkSet> chunksByDisk, String finding, SyncProgressTracker progress)
-            throws IOException {
-        var saved = new SavedSectors(settings, replica.replicaId(), peer.server());
-        try {
-            for (var entry : chunksByDisk.entrySet()) {
-                save(entry.getKey(), entry.getValue(), saved, progress);
-            }
-            saved.flush();
-
-        } catch (IOException | RuntimeException e) {
-            saved.discard();
-            throw e;
-        }
-        saved.describe()
-                .ifPresent(text -> replica.copy().reportIncident(peer.server(), finding + text));
-        // A retry must not save everything again.
-        IntactDisks.eraseOn(peerAddress);
-    }
-
-    private void save(
-            int diskIndex, ChunkSet chunks, SavedSectors saved, SyncProgressTracker progress)
-            throws IOException {
-        long totalBytes = chunks.bytes();
-        long doneBytes = 0;
-        try (var copies = copyPair(diskIndex)) {
-            if (!target.disks().isEmpty() && !target.disks().contains(copies.diskName())) {
-                return;
-            }
-            for (var range : copies.pieces(chunks)) {
-                throwIfAborted.run();
-                var piece = copies.read(range);
-                for (var part : piece.rangesOf(piece.local().differences(piece.peer()))) {
-                    saved.add(part.disk(), part.offset(), piece.bytesOf(Side.PEER, part));
-                }
-                doneBytes += range.length();
-                progress.recordProgress(doneBytes, totalBytes - doneBytes);
-            }
-        }
-        // A backup may hold the target's version, so the next one must read these chunks again.
-        var map = ChangeTracker.mapsOf(settings, replica.spec()).get(diskIndex);
-        if (map != null) {
-            map.markChanged(chunks);
-        }
     }
 
     private CopyPair copyPair(int diskIndex) {

@@ -134,7 +134,7 @@ public final class CopyRepair {
             List<DiskRange> ranges, DiskVerification verification, ProgressStream listener)
             throws IOException {
         var replica = member.replica();
-        var saved = new SavedSectors(settings, replica.replicaId(), serverOf(Side.LOCAL));
+        var saved = SavedSectors.forRepair(settings, replica.replicaId(), serverOf(Side.LOCAL));
         long totalBytes = ranges.stream().mapToLong(DiskRange::length).sum();
         long doneBytes = 0;
         try {

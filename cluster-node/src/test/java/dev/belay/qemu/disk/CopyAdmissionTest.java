@@ -8,6 +8,9 @@ import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ExpectedCopy;
 import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
@@ -260,6 +263,42 @@ class CopyAdmissionTest {
     }
 
     @Test
+    void deletionDoesNotHideEarlierDamageFromRestartedNode() throws IOException {
+        start(ExpectedCopy.UNKNOWN);
+        truncate(0);
+        opened.getLast().check();
+        Files.delete(disk);
+        opened.getLast().check();
+
+        assertThat(OpenCopy.reattach(settings, SPEC).peek().verdict())
+                .isEqualTo(CopyVerdict.DAMAGED);
+    }
+
+    @Test
+    void resyncKeepsOnlyItsLatestSectorsAndNeverTooMany() throws IOException {
+        start(ExpectedCopy.UNKNOWN);
+        var replica = new ReplicaId(VM, new Epoch(1), new ServerName("alpha"), new Incarnation(1));
+        var kept = disk.resolveSibling("last-resync");
+        SavedSectors.forResync(settings, replica, replica.server()).add("old", 0, new byte[512]);
+        SavedSectors.forResync(settings, replica, replica.server()).discard();
+        assertThat(kept.resolve("old.ranges"))
+                .as("after a resync that saved nothing")
+                .hasContent("0 512");
+
+        var saved = SavedSectors.forResync(settings, replica, replica.server());
+        var piece = new byte[1 << 20];
+        for (int i = 0; i < 257; i++) {
+            saved.add("root", 0, piece);
+        }
+
+        assertThat(saved.isFull()).isTrue();
+        assertThat(Files.readAllLines(kept.resolve("root.ranges"))).hasSize(256);
+        assertThat(kept.resolve("old.raw")).doesNotExist();
+        DiskCopyPaths.removeMetadata(disk.getParent());
+        assertThat(kept).doesNotExist();
+    }
+
+    @Test
     void directoryWithOnlyAnOlderFileDoesNotPassForTheOpenCopy() throws IOException {
         start(ExpectedCopy.UNKNOWN);
         assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isTrue();
@@ -269,9 +308,13 @@ class CopyAdmissionTest {
         Files.copy(away.resolve("root.raw"), disk);
 
         assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
-        assertThat(OpenCopy.reattach(settings, SPEC).peek().verdict())
+        var reattached = OpenCopy.reattach(settings, SPEC);
+        assertThat(reattached.peek().verdict())
                 .as("after a node restart")
                 .isEqualTo(CopyVerdict.UNLINKED);
+        assertThat(reattached.suspicion())
+                .as("a suspicion may have gone with the stamp")
+                .isPresent();
         assertThat(copies.isInPlace(VM, SPEC.disks().getFirst())).isFalse();
     }
 

@@ -43,5 +43,7 @@ final class CopyHealthTypes {
         registry.persisted(
                 1150, "vm.ComparisonCanceled/1", VmEvent.ComparisonCanceled.class, since(5));
         registry.persisted(1151, "vm.CopiesClosed/1", VmEvent.CopiesClosed.class, since(5));
+        registry.nested(1152, VmInput.ConfirmData.class, since(5));
+        registry.persisted(1153, "vm.DataConfirmed/1", VmEvent.DataConfirmed.class, since(5));
     }
 }

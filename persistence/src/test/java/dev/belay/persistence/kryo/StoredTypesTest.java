@@ -808,6 +808,8 @@ class StoredTypesTest {
                 new VmEvent.CopiesClosed(TIMESTAMP),
                 "vm.ComparisonCanceled/1",
                 new VmEvent.ComparisonCanceled(TIMESTAMP),
+                "vm.DataConfirmed/1",
+                new VmEvent.DataConfirmed(TIMESTAMP),
                 "vm.CopiesCompared/1",
                 new VmEvent.CopiesCompared(TIMESTAMP, ALPHA, BRAVO, comparison),
                 "vm.CopyIncidentRecorded/1",

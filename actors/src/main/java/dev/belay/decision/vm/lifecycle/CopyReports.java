@@ -27,6 +27,12 @@ final class CopyReports {
             case VmInput.CopyChecked checked -> onChecked(builder, checked);
             case VmInput.CopyMustBeKept keep -> onMustBeKept(builder, keep);
             case VmInput.CopiesCompared compared -> onCompared(state, builder, compared);
+            case VmInput.ConfirmData _ ->
+                    state.vm().copyHealth().acceptedDamage().isEmpty()
+                            ? Decision.conflict(
+                                    "VM '%s' has no data to confirm: it was not started from a damaged disk copy, or that is already confirmed"
+                                            .formatted(state.name()))
+                            : builder.addEvent(new VmEvent.DataConfirmed(context.at())).build();
             case VmInput.ComparisonsDisabled _ ->
                     state.vm().copyHealth().resumeAt().isEmpty()
                             ? VmDecisionBuilder.ignored("no comparison is unfinished")
@@ -91,8 +97,14 @@ final class CopyReports {
 
     private static boolean isNews(VmInput.CopyChecked report, CopyHealth.Copy known) {
         var epoch = report.replicaId().epoch();
+        // A restarted node cannot see the damage of an open file whose directory is gone.
+        boolean hidesDamage =
+                known.check().verdict() == CopyVerdict.DAMAGED
+                        && report.check().verdict() == CopyVerdict.UNLINKED;
         return epoch.isAfter(known.epoch())
-                || (epoch.equals(known.epoch()) && report.sequence() > known.sequence());
+                || (epoch.equals(known.epoch())
+                        && report.sequence() > known.sequence()
+                        && !hidesDamage);
     }
 
     private static String describe(CopyCheck check) {

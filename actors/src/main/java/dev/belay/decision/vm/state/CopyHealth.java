@@ -28,7 +28,8 @@ import java.util.stream.Stream;
  * @param trackedSince when the first report arrived
  * @param comparedAt when a comparison last reached the end of the disks
  * @param resumeAt where the unfinished comparison goes on
- * @param acceptedDamage what was wrong with a copy that an operator chose, until one verifies it
+ * @param acceptedDamage what was wrong with a copy that an operator chose, until one confirms the
+ *     data
  * @param incidents the latest ones, newest last
  */
 @RecordBuilder
@@ -205,7 +206,6 @@ public record CopyHealth(
         return with().comparedAt(result.resumeAt().isEmpty() ? Optional.of(at) : comparedAt)
                 .resumeAt(result.resumeAt())
                 .dispute(Optional.of(updated).filter(_ -> !ranges.isEmpty()))
-                .acceptedDamage(acceptedDamage.filter(_ -> !result.isAllClear()))
                 .incidents(
                         result.isAllClear()
                                 ? incidents.stream().map(Incident::acknowledged).toList()
@@ -250,6 +250,20 @@ public record CopyHealth(
                                 .formatted(damage),
                         false);
         return withIncident(incident).withAcceptedDamage(Optional.of(incident));
+    }
+
+    /** Incidents after the choice are news that the operator may not have seen. */
+    CopyHealth afterConfirmation() {
+        var acceptedAt = acceptedDamage.map(Incident::at).orElse(Instant.MIN);
+        return with().acceptedDamage(Optional.empty())
+                .incidents(
+                        incidents.stream()
+                                .map(incident ->
+                                        incident.at().isAfter(acceptedAt)
+                                                ? incident
+                                                : incident.acknowledged())
+                                .toList())
+                .build();
     }
 
     /** Forgets the copies, because the VM has disowned them. */

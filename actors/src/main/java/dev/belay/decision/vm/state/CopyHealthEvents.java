@@ -33,6 +33,7 @@ final class CopyHealthEvents {
                     damage.map(reason -> health.afterAccepting(at, server, reason))
                             .orElse(health)
                             .afterChoice(server, acceptsAsIs);
+            case VmEvent.DataConfirmed _ -> health.afterConfirmation();
             case VmEvent.ComparisonCanceled _ -> health.withResumeAt(Optional.empty());
             case VmEvent.CopiesClosed _, VmEvent.LocalDisksOutdated _ ->
                     health.afterOrderlySplit(before.vm().upToDateServers());

@@ -118,6 +118,11 @@ public sealed interface VmEvent extends JournalEvent {
     /** An unfinished scheduled comparison will not be resumed. */
     record ComparisonCanceled(Instant at) implements VmEvent {}
 
+    /**
+     * An operator vouches for the data that came from a damaged copy, so backups are trusted again.
+     */
+    record DataConfirmed(Instant at) implements VmEvent {}
+
     record CopiesCompared(Instant at, ServerName primary, ServerName peer, CopyComparison result)
             implements VmEvent {}
 

@@ -171,6 +171,7 @@ public final class VmEventHandler {
                     VmEvent.CopyKept _,
                     VmEvent.CopiesClosed _,
                     VmEvent.ComparisonCanceled _,
+                    VmEvent.DataConfirmed _,
                     VmEvent.CopiesCompared _,
                     VmEvent.CopyIncidentRecorded _ ->
                     state;

@@ -231,6 +231,7 @@ public final class VmDecisionInvariants {
                         VmEvent.CopyKept _,
                         VmEvent.CopiesClosed _,
                         VmEvent.ComparisonCanceled _,
+                        VmEvent.DataConfirmed _,
                         VmEvent.CopiesCompared _,
                         VmEvent.CopyIncidentRecorded _ -> {
                     assertThat(upToDateServers(state))

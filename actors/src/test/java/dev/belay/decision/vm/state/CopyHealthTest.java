@@ -263,4 +263,39 @@ class CopyHealthTest {
         assertThat(health.resumeAt()).isEmpty();
         assertThat(health.comparedAt()).isEmpty();
     }
+
+    @Test
+    void restartedNodeCannotTurnDamageIntoAnUnlinkedFile() {
+        var damaged =
+                afterEvents(
+                        MIRRORED,
+                        new VmEvent.CopyChecked(
+                                NOW,
+                                ALPHA_REPLICA,
+                                1,
+                                new CopyCheck(1, CopyVerdict.DAMAGED, "emptied")));
+        var report =
+                new VmInput.CopyChecked(
+                        ALPHA_REPLICA, 2, new CopyCheck(1, CopyVerdict.UNLINKED, "deleted"));
+
+        assertThat(afterInputs(damaged, report).vm().copyHealth().checkOn(ALPHA).verdict())
+                .isEqualTo(CopyVerdict.DAMAGED);
+    }
+
+    @Test
+    void onlyConfirmationEndsAcceptedDamage() {
+        var later = new CopyHealth.Incident(1, NOW.plusSeconds(1), ALPHA, "text", false);
+        var accepted =
+                CopyHealth.UNKNOWN.afterAccepting(NOW, ALPHA, "it was emptied").withIncident(later);
+
+        assertThat(
+                        accepted.afterComparison(
+                                        NOW, SERVERS, noDifference(0, Optional.empty(), true))
+                                .acceptedDamage())
+                .isPresent();
+        assertThat(accepted.afterConfirmation().acceptedDamage()).isEmpty();
+        assertThat(accepted.afterConfirmation().incidents())
+                .extracting(CopyHealth.Incident::isAcknowledged)
+                .containsExactly(true, false);
+    }
 }
