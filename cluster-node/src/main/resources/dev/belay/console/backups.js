@@ -12,7 +12,7 @@ import { bytes, time } from './words.js';
 
 /**
  * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string, state: string, vmId: string, detaches: string[], sourceDoubt?: ?string}} Backup
- * @typedef {{vm: string, to: string, keep: ?number, at: string, zone: string, next: string, saved: ?{ended: string}, failed: ?{remark: string}}} Plan
+ * @typedef {{vm: string, to: string, keep: ?number, at: string, zone: string, next: string, saved: ?{ended: string}, failed: ?{remark: string}, savedRemoved: boolean}} Plan
  */
 
 const SHOWN = 5;
@@ -32,8 +32,8 @@ export const backups = (vm, me, tasks, plans) => {
   })}</section>`;
 };
 
-export const schedule = (/** @type {Plan} */ { to, keep, at, zone, next, saved }) =>
-  `Backed up daily at ${at} (${zone}) to ${to}, keeping ${keep ?? 'all'}.${saved ? ` Last backup: ${time(saved.ended)}.` : ''}${Date.parse(next) <= Date.now() ? ' A backup is due or running.' : ''}`;
+export const schedule = (/** @type {Plan} */ { to, keep, at, zone, next, saved, savedRemoved }) =>
+  `Backed up daily at ${at} (${zone}) to ${to}, keeping ${keep ?? 'all'}.${saved ? ` Last backup: ${time(saved.ended)}${savedRemoved ? ', but it was removed' : ''}.` : ''}${Date.parse(next) <= Date.now() ? ' A backup is due or running.' : ''}`;
 
 const snapshot = (/** @type {Vm} */ { name }) => button('Take snapshot', {
   title: `Take a snapshot of ${name}`, path: `vms/${name}/snapshots`,

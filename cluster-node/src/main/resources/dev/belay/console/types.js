@@ -14,7 +14,7 @@
  * @typedef {{field: string, from: ?string, to: ?string}} Change
  * @typedef {{server: string, upToDate: boolean, verdict: string, reason: ?string}} DiskCopy
  * @typedef {{comparedAt: ?string, comparing: boolean, differingBytes: number, differingServers: string[], copies: DiskCopy[],
- *   firstDifference: ?{disk: string, offset: number}, incidents: {at: string, server: string, description: string}[]}} DiskCopies
+ *   firstDifference: ?{disk: string, offset: number}, awaitsConfirmation: boolean, incidents: {at: string, server: string, description: string}[]}} DiskCopies
  * @typedef {{refusal: ?string, copies: {server: string, usable: boolean, explanation: string}[]}} CopySurvey
  * @typedef {{name: string, state: string, desired: string, level: string, system: string, explanation: string, primary: ?string, secondary: ?string,
  *   cpus: number, memoryMiB: number, priority: number, firmware: string, cpu?: string, screen: ?boolean, guestAgent: boolean, address: ?string,

@@ -90,7 +90,8 @@ const select = (names) => ({ target }) => {
 
 export function view(/** @type {Page} */ { overview, me }) {
   const [load, backups] = [latest('load'), latest('backups/latest')];
-  const damaged = new Set(overview.status.concerns.map(({ id }) => id.match(/^backup-damage\/([^/]+)\/[^/]+$/)?.[1]));
+  // A deleted VM may have had the same name.
+  const damaged = new Set(overview.status.concerns.filter(({ remedy }) => !remedy.includes('--deleted')).map(({ id }) => id.match(/^backup-damage\/([^/]+)/)?.[1]));
   const rows = overview.vms
     .map((vm) => ({
       ...vm,

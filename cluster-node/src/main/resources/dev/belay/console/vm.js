@@ -60,8 +60,12 @@ function summary({ overview, me, vm, failovers }, line) {
 }
 
 /** Shows nothing for copies that never had a fault. @type {(name: string, diskCopies: DiskCopies) => unknown} */
-function copyFindings(name, { differingBytes, differingServers, firstDifference, copies, incidents }) {
+function copyFindings(name, { differingBytes, differingServers, firstDifference, awaitsConfirmation, copies, incidents }) {
   const rows = [
+    ...(awaitsConfirmation ? [item(
+      'The data came from a damaged copy',
+      explain(`New backups are doubtful. Check the data in the guest, and then run: belay vm confirm-data ${name}`),
+    )] : []),
     ...(differingServers.length ? [item(
       `The copies on ${differingServers.join(' and ')} differ`,
       html`In at least ${bytes(differingBytes)}${firstDifference ? `, first in disk '${firstDifference.disk}' at offset ${firstDifference.offset}` : ''}.

@@ -3087,7 +3087,7 @@ components:
       type: object
       nullable: true
       description: What the cluster log records about the copies of a VM's mirrored disks. Nothing is recorded until the update from 0.4.0 is final
-      required: [comparedAt, comparing, differingBytes, differingServers, firstDifference, remedy, copies, incidents]
+      required: [comparedAt, comparing, differingBytes, differingServers, firstDifference, remedy, awaitsConfirmation, copies, incidents]
       properties:
         comparedAt: {type: string, format: date-time, nullable: true, description: 'When a scheduled or requested comparison last reached the end of the disks, whatever it found. Null if none has'}
         comparing: {type: boolean, description: 'Whether a scheduled comparison has begun, but not ended. It may be waiting for its turn, or for the VM to run with both copies'}
@@ -3095,6 +3095,7 @@ components:
         differingServers: {type: array, items: {type: string}, description: 'The two servers between whose copies an operator must choose, or none. The first was running the VM at the comparison'}
         firstDifference: {allOf: [{$ref: '#/components/schemas/DiskPlace'}], description: Where the differences that are not repaired yet begin}
         remedy: {type: string, nullable: true, description: 'What to do if every up-to-date copy is lost, so that Belay cannot repair it'}
+        awaitsConfirmation: {type: boolean, description: 'Whether the VM was started from a damaged copy, and its backups are doubtful until confirmVmData'}
         copies: {type: array, items: {$ref: '#/components/schemas/DiskCopy'}, description: The last report of each server that has made one}
         incidents: {type: array, items: {$ref: '#/components/schemas/DiskCopyIncident'}, description: 'The last ten, oldest first'}
     DiskPlace:

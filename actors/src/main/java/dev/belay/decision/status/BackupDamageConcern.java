@@ -24,7 +24,7 @@ public final class BackupDamageConcern {
         var worst = damage.stream().max(Comparator.comparingInt(BackupDamage::count)).orElseThrow();
         var listCommand = "belay vm backups " + vm + (isDeleted ? " --deleted" : "");
         return Concern.notice(
-                ID_PREFIX + vm + "/" + vmId + (isDeleted ? "/deleted" : ""),
+                ID_PREFIX + vm + "/" + vmId,
                 Concern.Kind.BACKUP,
                 worst.count() == 1
                         ? "A backup of %s is damaged".formatted(vm)

@@ -98,10 +98,10 @@ final class BackupJobCommand {
                                     remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
                                     remark(vm, "copied", "Off-site copy: ")
                                             .filter(_ ->
-                                                    vm.at("/copied/pruningFailed").asBoolean()),
-                                    remark(vm, "saved", "OK. "))
+                                                    vm.at("/copied/pruningFailed").asBoolean()))
                             .flatMap(Optional::stream)
-                            .findFirst();
+                            .reduce((first, second) -> first + "; " + second)
+                            .or(() -> remark(vm, "saved", "OK. "));
             rows.addObject()
                     .put("vm", vm.path("vm").asText())
                     .put("saved", time(vm.at("/saved/began")))

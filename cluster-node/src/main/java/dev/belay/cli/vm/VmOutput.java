@@ -76,6 +76,10 @@ final class VmOutput {
                                     copies.at("/firstDifference/disk").asText(),
                                     copies.at("/firstDifference/offset").asLong()));
         }
+        if (copies.path("awaitsConfirmation").asBoolean()) {
+            parts.add(
+                    "backups are doubtful until the data is confirmed with belay vm confirm-data");
+        }
         for (var copy : copies.path("copies")) {
             if (copy.path("reason").isTextual()) {
                 parts.add(

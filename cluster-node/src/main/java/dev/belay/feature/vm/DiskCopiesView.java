@@ -18,6 +18,7 @@ import java.util.Optional;
  * @param differingServers the two servers between whose copies an operator must choose, or none
  * @param firstDifference where the recorded differences begin
  * @param remedy what to do if every up-to-date copy is lost
+ * @param awaitsConfirmation whether the VM runs on data from a damaged copy that nobody has checked
  * @param incidents newest last
  */
 public record DiskCopiesView(
@@ -27,6 +28,7 @@ public record DiskCopiesView(
         List<ServerName> differingServers,
         Optional<Place> firstDifference,
         Optional<String> remedy,
+        boolean awaitsConfirmation,
         List<Copy> copies,
         List<Incident> incidents) {
     public record Place(String disk, long offset) {}
@@ -55,6 +57,7 @@ public record DiskCopiesView(
                                         .map(dispute -> dispute.ranges().getFirst())
                                         .map(range -> new Place(range.disk(), range.offset())),
                                 CopyExplanation.damageRemedy(state),
+                                health.acceptedDamage().isPresent(),
                                 health.copies().stream()
                                         .map(copy ->
                                                 new Copy(
