@@ -20,7 +20,7 @@ import java.nio.file.StandardCopyOption;
  */
 public final class SnapshotFile {
     private static final int MAGIC = 0x424a5331; // "BJS1"
-    private static final int ROWS_PER_COMMIT = 1000;
+    private static final int BYTES_PER_COMMIT = 1 << 20;
 
     private SnapshotFile() {}
 
@@ -71,12 +71,14 @@ public final class SnapshotFile {
         }
         for (int remainingTables = in.readInt(); remainingTables > 0; remainingTables--) {
             var table = findTable(in.readUTF());
-            for (int rowCount = 1; in.readBoolean(); rowCount++) {
+            for (long unsavedBytes = 0; in.readBoolean(); ) {
                 var key = in.readUTF();
                 var value = in.readNBytes(in.readInt());
                 store.map(table).put(key, value);
-                if (rowCount % ROWS_PER_COMMIT == 0) {
+                unsavedBytes += key.length() + value.length;
+                if (unsavedBytes >= BYTES_PER_COMMIT) {
                     store.commit();
+                    unsavedBytes = 0;
                 }
             }
         }

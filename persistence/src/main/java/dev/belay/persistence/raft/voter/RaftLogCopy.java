@@ -50,7 +50,7 @@ public final class RaftLogCopy implements AutoCloseable {
         this.workDirectory = workDirectory;
         this.store = store;
         logic = new JournalLogic(store, List.of());
-        last = store.lastApplied().orElse(TermIndex.valueOf(0, -1));
+        last = store.lastApplied().orElse(TermIndex.valueOf(1, -1));
     }
 
     public static boolean hasLog(JournalSettings settings) {
@@ -73,7 +73,9 @@ public final class RaftLogCopy implements AutoCloseable {
                         workDirectory,
                         new StoreDirectory(workDirectory).open(latestSnapshot(source)));
         try {
-            copy.replay(source.logDirectory());
+            if (source.hasLog()) {
+                copy.replay(source.logDirectory());
+            }
             return copy;
         } catch (IOException | RuntimeException e) {
             copy.close();
@@ -164,6 +166,9 @@ public final class RaftLogCopy implements AutoCloseable {
         last = TermIndex.valueOf(last.getTerm(), last.getIndex() + 1);
         var request = CommandCodec.encode(new CommandCodec.Request(UUID.randomUUID(), command));
         var reply = ReplyCodec.decode(logic.apply(last.getIndex(), request));
+        if (last.getIndex() % ENTRIES_PER_COMMIT == 0) {
+            store.commit();
+        }
         if (!(reply instanceof JournalReply.Done)) {
             throw new IOException("The cluster log rejected a change: " + reply);
         }

@@ -64,6 +64,10 @@ final class VoterDirectory {
         return raftDirectory().resolve("sm");
     }
 
+    Path receivedSnapshotDirectory() {
+        return raftDirectory().resolve("tmp");
+    }
+
     boolean hasLog() {
         return Files.exists(logDirectory().resolve("raft-meta"));
     }
@@ -77,8 +81,7 @@ final class VoterDirectory {
             Files.deleteIfExists(rollbackMarker());
             Files.deleteIfExists(obsoleteMarker());
         }
-        // Ratis never deletes incompletely received snapshots.
-        Directories.delete(raftDirectory().resolve("tmp"));
+        Directories.delete(receivedSnapshotDirectory());
     }
 
     /** Assigns the directory to a voter ID, discarding any data stored under a different ID. */

@@ -30,6 +30,7 @@ public final class VoterPeer implements AutoCloseable {
     private final JournalSettings settings;
     private final VoterDirectory directory;
     private final JournalDiskSpace diskSpace;
+    private final ReceivedSnapshots receivedSnapshots;
     private final VotingPermit votingPermit = new VotingPermit();
     private final JournalStateMachine stateMachine;
     private volatile @Nullable RaftServer server;
@@ -51,6 +52,7 @@ public final class VoterPeer implements AutoCloseable {
         this.settings = settings;
         this.directory = directory;
         diskSpace = new JournalDiskSpace(settings.directory());
+        receivedSnapshots = new ReceivedSnapshots(directory.receivedSnapshotDirectory());
         stateMachine = new JournalStateMachine(directory, votingPermit, settings, listener);
     }
 
@@ -107,7 +109,8 @@ public final class VoterPeer implements AutoCloseable {
                 RaftServer.newBuilder()
                         .setServerId(RaftPeerId.valueOf(settings.node()))
                         .setProperties(properties)
-                        .setParameters(VoterRpc.parameters(votingPermit, settings))
+                        .setParameters(
+                                VoterRpc.parameters(votingPermit, settings, receivedSnapshots))
                         .setStateMachine(stateMachine);
         boolean hasLog = directory.hasLog();
         if (hasLog) {
@@ -388,6 +391,7 @@ public final class VoterPeer implements AutoCloseable {
         var currentMonitor = monitor;
         if (currentMonitor != null && hasLocalGroup) {
             currentMonitor.poll();
+            receivedSnapshots.deleteAbandoned();
         }
     }
 

@@ -30,6 +30,7 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 
@@ -47,6 +48,7 @@ final class VoterRpc implements RpcType {
 
     private static final String PERMIT_KEY = "belay.voice";
     private static final String SETTINGS_KEY = "belay.settings";
+    private static final String SNAPSHOTS_KEY = "belay.received-snapshots";
     private static final String INACTIVE_MESSAGE =
             "This voter is inactive until it has verified that its data was not rolled back";
 
@@ -60,8 +62,10 @@ final class VoterRpc implements RpcType {
                     "startLeaderElection",
                     "readIndexAsync");
 
-    static Parameters parameters(VotingPermit permit, JournalSettings settings) {
+    static Parameters parameters(
+            VotingPermit permit, JournalSettings settings, ReceivedSnapshots snapshots) {
         var parameters = new Parameters();
+        parameters.put(SNAPSHOTS_KEY, snapshots, ReceivedSnapshots.class);
         parameters.put(PERMIT_KEY, permit, VotingPermit.class);
         parameters.put(SETTINGS_KEY, settings, JournalSettings.class);
         return parameters;
@@ -72,7 +76,8 @@ final class VoterRpc implements RpcType {
         return new Factory(
                 new GrpcFactory(parameters),
                 parameters.getNonNull(PERMIT_KEY, VotingPermit.class),
-                parameters.getNonNull(SETTINGS_KEY, JournalSettings.class));
+                parameters.getNonNull(SETTINGS_KEY, JournalSettings.class),
+                parameters.getNonNull(SNAPSHOTS_KEY, ReceivedSnapshots.class));
     }
 
     private final class Factory implements ServerFactory {
@@ -80,9 +85,15 @@ final class VoterRpc implements RpcType {
         private final RaftGroup group;
         private final Runnable beforePreVote;
         private final VotingPermit permit;
+        private final ReceivedSnapshots snapshots;
         private volatile @Nullable GrpcServicesImpl services;
 
-        private Factory(GrpcFactory grpc, VotingPermit permit, JournalSettings settings) {
+        private Factory(
+                GrpcFactory grpc,
+                VotingPermit permit,
+                JournalSettings settings,
+                ReceivedSnapshots snapshots) {
+            this.snapshots = snapshots;
             this.group = RatisConfig.group(settings);
             this.beforePreVote = settings.beforePreVote();
             this.grpc = grpc;
@@ -98,7 +109,8 @@ final class VoterRpc implements RpcType {
         @Override
         public RaftServerRpc newRaftServerRpc(RaftServer server) {
             var grpcServices =
-                    (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
+                    (GrpcServicesImpl)
+                            grpc.newRaftServerRpc(withInterceptor(server, permit, snapshots));
             services = grpcServices;
             return withVotingPermitCheck(grpcServices);
         }
@@ -140,6 +152,13 @@ final class VoterRpc implements RpcType {
             }
 
             @Override
+            public Iterable<InstallSnapshotRequestProto> newInstallSnapshotRequests(
+                    String requestId, SnapshotInfo snapshot) {
+                var chunks = super.newInstallSnapshotRequests(requestId, snapshot);
+                return () -> new PacedSnapshot(chunks.iterator());
+            }
+
+            @Override
             public boolean shouldSendAppendEntries() {
                 return hasAppendEntries() || getHeartbeatWaitTimeMs() <= 0;
             }
@@ -155,10 +174,12 @@ final class VoterRpc implements RpcType {
         }
     }
 
-    static RaftServer withInterceptor(RaftServer server, VotingPermit permit) {
+    static RaftServer withInterceptor(
+            RaftServer server, VotingPermit permit, ReceivedSnapshots snapshots) {
         return proxy(
                 RaftServer.class,
-                new RequestInterceptor(server, new DurableAppends(durableStateOf(server)), permit));
+                new RequestInterceptor(
+                        server, new DurableAppends(durableStateOf(server)), permit, snapshots));
     }
 
     private static <T> T proxy(Class<T> type, InvocationHandler handler) {
@@ -220,7 +241,10 @@ final class VoterRpc implements RpcType {
     }
 
     private record RequestInterceptor(
-            RaftServer server, DurableAppends appends, VotingPermit permit)
+            RaftServer server,
+            DurableAppends appends,
+            VotingPermit permit,
+            ReceivedSnapshots snapshots)
             implements InvocationHandler {
         @Override
         public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] arguments)
@@ -239,10 +263,16 @@ final class VoterRpc implements RpcType {
                     && request instanceof AppendEntriesRequestProto append) {
                 return appendDurably(capLeaderCommit(append));
             }
-            if (request instanceof InstallSnapshotRequestProto install
-                    && install.getSnapshotChunk().getDone()) {
-                return appends.runBetweenAppends(
-                        () -> afterSnapshotInstall(delegate(server, method, arguments)));
+            if (request instanceof InstallSnapshotRequestProto install) {
+                var chunk = install.getSnapshotChunk();
+                return snapshots.receive(
+                        chunk.getRequestIndex() == 0,
+                        () ->
+                                chunk.getDone()
+                                        ? appends.runBetweenAppends(() ->
+                                                afterSnapshotInstall(
+                                                        delegate(server, method, arguments)))
+                                        : delegate(server, method, arguments));
             }
             return delegate(server, method, arguments);
         }

@@ -87,7 +87,11 @@ class AcknowledgedEntriesTest {
                         .setServerId(RaftPeerId.valueOf("c"))
                         .setGroup(RatisConfig.group(settings))
                         .setProperties(RatisConfig.serverProperties(settings, "127.0.0.1", port))
-                        .setParameters(VoterRpc.parameters(permit, settings))
+                        .setParameters(
+                                VoterRpc.parameters(
+                                        permit,
+                                        settings,
+                                        new ReceivedSnapshots(settings.directory().resolve("tmp"))))
                         .setStateMachine(new BaseStateMachine())
                         .setOption(RaftStorage.StartupOption.FORMAT)
                         .build();

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -242,7 +243,8 @@ class DurableAppendsTest {
                                                                                 .SUCCESS)
                                                                 .build()
                                                         : new CompletableFuture<>()),
-                        grantedVotingPermit());
+                        grantedVotingPermit(),
+                        new ReceivedSnapshots(Path.of("unused")));
         var request =
                 AppendEntriesRequestProto.newBuilder()
                         .addEntries(LogEntryProto.getDefaultInstance())
@@ -274,7 +276,8 @@ class DurableAppendsTest {
                                             forwardedCommitIndex.set(request.getLeaderCommit());
                                             return new CompletableFuture<>();
                                         }),
-                        grantedVotingPermit());
+                        grantedVotingPermit(),
+                        new ReceivedSnapshots(Path.of("unused")));
         var request =
                 AppendEntriesRequestProto.newBuilder()
                         .addEntries(LogEntryProto.newBuilder().setIndex(101))

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
@@ -40,7 +41,8 @@ class VoterAddresseeTest {
                                                 method.getName().equals("getId")
                                                         ? LOCAL_ID
                                                         : new CompletableFuture<>()),
-                        permit);
+                        permit,
+                        new ReceivedSnapshots(Path.of("unused")));
 
         assertThat(raftServer.appendEntriesAsync(heartbeatFor(LOCAL_ID))).isNotNull();
         assertThatThrownBy(() ->
